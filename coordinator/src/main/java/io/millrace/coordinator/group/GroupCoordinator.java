@@ -2,13 +2,15 @@ package io.millrace.coordinator.group;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.coordinator.group.state.CoordinatorRecord;
 import io.millrace.coordinator.group.state.GroupMessages;
+import io.millrace.coordinator.group.state.GroupRecords;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
@@ -20,10 +22,9 @@ import io.millrace.protocol.TopicName;
  * @param authorizer limits a pattern subscription to the topics that its subscriber may read
  */
 public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer)
-        implements CoordinatorType<GroupCommand, CoordinatorRecord, GroupReply> {
+        implements CoordinatorType<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> {
     static final CoordinatorJson<GroupCommand, GroupReply> MESSAGES =
             new CoordinatorJson<>(GroupCommand.class, GroupReply.class);
-    private static final GroupRecordCodec RECORDS = new GroupRecordCodec();
 
     @Override
     public String topic() {
@@ -31,8 +32,8 @@ public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry
     }
 
     @Override
-    public RecordCodec<CoordinatorRecord> records() {
-        return RECORDS;
+    public RecordCodec<KeyedRecord<StoredGroupRecord>> records() {
+        return GroupRecords.CODEC;
     }
 
     @Override
@@ -46,11 +47,11 @@ public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry
     }
 
     @Override
-    public Loader<GroupCommand, CoordinatorRecord, GroupReply> newLoader() {
+    public Loader<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> newLoader() {
         GroupTable table = new GroupTable();
         return new Loader<>() {
             @Override
-            public void replay(CoordinatorRecord record) {
+            public void replay(KeyedRecord<StoredGroupRecord> record) {
                 table.apply(record);
             }
 

@@ -50,6 +50,12 @@ public interface RecordCodec<R> {
                 M stored = (M)
                         damaged.getParserForType().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
                 if (!stored.hasOneof(stored.getDescriptorForType().getOneofs().get(0))) {
+                    // A later type is a field with a new number. A known number with another wire type is malformed.
+                    for (int number : stored.getUnknownFields().asMap().keySet()) {
+                        if (stored.getDescriptorForType().findFieldByNumber(number) != null) {
+                            throw new IOException("the record has no valid type");
+                        }
+                    }
                     return Optional.empty();
                 }
                 validator.accept(stored);

@@ -9,14 +9,17 @@ import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredConsumerTimeouts;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.coordinator.group.state.CoordinatorRecord;
 import io.millrace.coordinator.group.state.GroupFixtures;
 import io.millrace.coordinator.group.state.GroupMessages;
+import io.millrace.coordinator.group.state.GroupRecords;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
 import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
@@ -36,11 +39,11 @@ import org.junit.jupiter.api.Test;
 class GroupAdmissionTest {
     private static final Owner EVE = new Owner("User:eve", false);
     private static final Owner BOB = new Owner("User:bob", false);
-    private static final GroupRecordCodec CODEC = new GroupRecordCodec();
+    private static final RecordCodec<KeyedRecord<StoredGroupRecord>> CODEC = GroupRecords.CODEC;
 
     private GroupStateMachine.Limits limits = new GroupStateMachine.Limits(8, 100, 1_000_000, 0, 0, 20_000);
 
-    private final List<CoordinatorRecord> log = new ArrayList<>();
+    private final List<KeyedRecord<StoredGroupRecord>> log = new ArrayList<>();
 
     @Test
     void distinctPatternsOfEachGroupShareACapacity() throws IOException {
@@ -140,7 +143,7 @@ class GroupAdmissionTest {
                                         .build()))
                         .build());
         GroupStateMachine machine = load(log);
-        List<CoordinatorRecord> checkpoint = new ArrayList<>();
+        List<KeyedRecord<StoredGroupRecord>> checkpoint = new ArrayList<>();
         for (var key = machine.keyAfter(""); key.isPresent(); key = machine.keyAfter(key.get())) {
             checkpoint.addAll(machine.snapshot(key.get()));
         }
@@ -198,9 +201,9 @@ class GroupAdmissionTest {
         return machine.capacities().stream().map(Capacity::usage).toList();
     }
 
-    private GroupStateMachine load(List<CoordinatorRecord> records) throws IOException {
+    private GroupStateMachine load(List<KeyedRecord<StoredGroupRecord>> records) throws IOException {
         GroupTable table = new GroupTable();
-        for (CoordinatorRecord record : records) {
+        for (KeyedRecord<StoredGroupRecord> record : records) {
             table.apply(CODEC.decode(CODEC.key(record), CODEC.encode(record)).orElseThrow());
         }
         return new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0);

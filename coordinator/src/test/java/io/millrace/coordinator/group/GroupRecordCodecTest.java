@@ -7,11 +7,16 @@ import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicFixtures;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
-import io.millrace.coordinator.group.state.CoordinatorRecord;
+import io.millrace.coordinator.format.StoredPendingOffset;
+import io.millrace.coordinator.group.state.GroupRecords;
+import io.millrace.coordinator.group.state.GroupTable;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import java.io.IOException;
@@ -28,38 +33,45 @@ import org.junit.jupiter.params.provider.ValueSource;
 class GroupRecordCodecTest {
     private static final PartitionKey PARTITION = new PartitionKey(7, 1);
 
-    private final GroupRecordCodec codec = new GroupRecordCodec();
+    private final RecordCodec<KeyedRecord<StoredGroupRecord>> codec = GroupRecords.CODEC;
 
     private static Bytes bytes(String hex) {
         return Bytes.wrap(HexFormat.of().parseHex(hex.replace(" ", "")));
     }
 
-    private void assertFormat(CoordinatorRecord record, String hex) throws IOException {
+    private void assertFormat(KeyedRecord<StoredGroupRecord> record, String hex) throws IOException {
         assertThat(codec.decode("g", bytes(hex))).contains(record);
         assertThat(codec.encode(record)).isEqualTo(bytes(hex));
     }
 
     @Test
     void recordsHaveStableBytes() throws IOException {
-        assertFormat(new CoordinatorRecord.GroupRecord("g", 3, 4), "0a04 0803 1004");
-        assertFormat(new CoordinatorRecord.GroupTombstone("g"), "1200");
-        assertFormat(new CoordinatorRecord.MemberTombstone("g", "m"), "2201 6d");
+        assertFormat(GroupRecords.group("g", 3, 4), "0a04 0803 1004");
+        assertFormat(GroupRecords.groupTombstone("g"), "1200");
+        assertFormat(GroupRecords.memberTombstone("g", "m"), "2201 6d");
         assertFormat(
-                new CoordinatorRecord.OffsetRecord("g", PARTITION, new OffsetAndMetadata(5, "x")),
+                GroupRecords.offset("g", new OffsetAndMetadata(5, "x").toStored(PARTITION)),
                 "2a0b 0a0408071001 1005 1a0178");
-        assertFormat(new CoordinatorRecord.OffsetTombstone("g", PARTITION), "3204 08071001");
-        assertFormat(new CoordinatorRecord.GroupDamaged("g"), "3a00");
+        assertFormat(GroupRecords.offsetTombstone("g", PARTITION), "3204 08071001");
+        assertFormat(GroupRecords.damaged("g"), "3a00");
     }
 
     @Test
     void recordsOfTransactionsHaveStableBytes() throws IOException {
         assertFormat(
-                new CoordinatorRecord.PendingOffset("g", 9, 3, PARTITION, new OffsetAndMetadata(5, "x"), 2),
+                GroupRecords.pendingOffset(
+                        "g",
+                        StoredPendingOffset.newBuilder()
+                                .setProducerId(9)
+                                .setTransactionNumber(3)
+                                .setOffset(new OffsetAndMetadata(5, "x").toStored(PARTITION))
+                                .setSequence(2)
+                                .build()),
                 "4a13 0809 1003 1a0b 0a0408071001 1005 1a0178 2002");
-        assertFormat(new CoordinatorRecord.PendingOffsetTombstone("g", 9, PARTITION), "520a 0809 1a06 0a0408071001");
-        assertFormat(new CoordinatorRecord.MarkerRecord("g", 9, 3), "5a04 0809 1003");
-        assertFormat(new CoordinatorRecord.MarkerTombstone("g", 0), "6000");
-        assertFormat(new CoordinatorRecord.Barrier("g"), "6a00");
+        assertFormat(GroupRecords.pendingOffsetTombstone("g", 9, PARTITION), "520a 0809 1a06 0a0408071001");
+        assertFormat(GroupRecords.marker("g", 9, 3), "5a04 0809 1003");
+        assertFormat(GroupRecords.markerTombstone("g", 0), "6000");
+        assertFormat(GroupRecords.barrier("g"), "6a00");
     }
 
     @Test
@@ -79,7 +91,7 @@ class GroupRecordCodecTest {
                         .build()));
 
         assertFormat(
-                new CoordinatorRecord.MemberRecord("g", "m", member),
+                GroupRecords.member("g", "m", member),
                 "1a46 0a016d 1009 1a0408071001 22080a04080710011002 2a080a04080710021003 3001 3a0174 420170 4a0169"
                         + " 520172 5a0161 600a 680b 72060a0175120168 7a080a01631201681808");
     }
@@ -88,7 +100,7 @@ class GroupRecordCodecTest {
     @Test
     void offsetKeepsItsMetadataAndLeaderEpoch() throws IOException {
         assertFormat(
-                new CoordinatorRecord.OffsetRecord("g", PARTITION, new OffsetAndMetadata(5, "x", 0)),
+                GroupRecords.offset("g", new OffsetAndMetadata(5, "x", 0).toStored(PARTITION)),
                 "2a0d 0a0408071001 1005 1a0178 2000");
     }
 
@@ -114,7 +126,7 @@ class GroupRecordCodecTest {
                     .build();
             String protocolsHex = " 3a0b 0a06737469636b79 120173 3a07 0a0572616e6765";
             assertFormat(
-                    new CoordinatorRecord.ClassicRecord("g", metadata),
+                    GroupRecords.classic("g", metadata),
                     (number == 0 ? "4255 0804" : "4257 0804 100" + number) + " 1a0174 220172 2a0161"
                             + " 3229 0a0162 120169 1a0163 220168 280a 300b" + protocolsHex + " 420170"
                             + " 321d 0a0161 280c 300d" + protocolsHex);
@@ -123,8 +135,9 @@ class GroupRecordCodecTest {
 
     @Test
     void unknownFieldsAreIgnoredAndAbsentOnesHaveDefaults() throws IOException {
-        assertThat(codec.decode("g", bytes("0a05 0803 f80701 f80701")))
-                .contains(new CoordinatorRecord.GroupRecord("g", 3, 0));
+        GroupTable table = new GroupTable();
+        table.apply(codec.decode("g", bytes("0a05 0803 f80701 f80701")).orElseThrow());
+        assertThat(table.records()).containsExactly(GroupRecords.group("g", 3, 0));
     }
 
     @Test
@@ -136,5 +149,11 @@ class GroupRecordCodecTest {
     @ValueSource(strings = {"", "0a04 08", "0801", "ffffffff", "2201 ff"})
     void malformedValueIsNotMistakenForALaterType(String hex) {
         assertThatThrownBy(() -> codec.decode("g", bytes(hex))).isInstanceOf(IOException.class);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"4202 1004", "4202 3200"})
+    void classicGroupWithAnUnknownPhaseOrWithoutProtocolsIsMalformed(String hex) {
+        assertThatThrownBy(() -> codec.decode("g", bytes(hex))).hasMessageContaining("the classic group");
     }
 }

@@ -1,5 +1,12 @@
 package io.millrace.coordinator.group.classic;
 
+import static io.millrace.coordinator.classic.ClassicMessages.identity;
+import static io.millrace.coordinator.classic.ClassicMessages.isStatic;
+import static io.millrace.coordinator.classic.ClassicMessages.metadataOf;
+import static io.millrace.coordinator.classic.ClassicMessages.ownerOf;
+import static io.millrace.coordinator.classic.ClassicMessages.sizeBytes;
+import static io.millrace.coordinator.classic.ClassicMessages.status;
+
 import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
@@ -7,7 +14,6 @@ import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMember;
-import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
 import io.millrace.node.capacity.Owner;
 import java.util.ArrayList;
@@ -66,9 +72,16 @@ final class ClassicGroup {
 
     private final String name;
     private final long initialDelayMillis;
+
+    /** By member id, in the order of joining. Empty exactly in the phase EMPTY. */
     private final Map<String, Session> sessions = new LinkedHashMap<>();
+
+    /** The static members of {@link #sessions}. */
     private final Map<String, Session> byInstanceId = new HashMap<>();
+
+    /** Has only members of {@link #sessions}. A new generation starts without assignments. */
     private final Map<String, ByteString> assignments = new HashMap<>();
+
     private int generation;
     private Phase phase;
     private String protocolType;
@@ -149,7 +162,7 @@ final class ClassicGroup {
     }
 
     Stream<Owner> owners() {
-        return sessions.values().stream().map(session -> ClassicMessages.ownerOf(session.member));
+        return sessions.values().stream().map(session -> ownerOf(session.member));
     }
 
     /** Returns whether the member id or the instance id belongs to another principal than the caller. */
@@ -157,7 +170,7 @@ final class ClassicGroup {
         return Stream.concat(
                         Stream.ofNullable(sessions.get(identity.getMemberId())),
                         Stream.ofNullable(byInstanceId.get(identity.getInstanceId())))
-                .anyMatch(session -> !ClassicMessages.ownerOf(session.member).admits(caller));
+                .anyMatch(session -> !ownerOf(session.member).admits(caller));
     }
 
     ClassicError checkMember(Identity sender) {
@@ -213,8 +226,8 @@ final class ClassicGroup {
         first.getProtocolsList().forEach(supported -> common.add(supported.getName()));
         for (Session session : sessions.values()) {
             if (ignored == null || !session.member.getId().equals(ignored.getId())) {
-                common.removeIf(candidate ->
-                        ClassicMessages.metadataOf(session.member, candidate).isEmpty());
+                common.removeIf(
+                        candidate -> metadataOf(session.member, candidate).isEmpty());
             }
         }
         return common;
@@ -295,7 +308,7 @@ final class ClassicGroup {
     private void prepareRebalance(long nowMillis, ClassicOutput out) {
         if (phase != Phase.PREPARING_REBALANCE) {
             for (Session session : sessions.values()) {
-                release(session, ClassicMessages.status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
+                release(session, status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
             }
             enter(Phase.PREPARING_REBALANCE);
             startPhaseTimeout(nowMillis);
@@ -348,8 +361,7 @@ final class ClassicGroup {
             sessions.forEach((id, session) -> joined.addMembersBuilder()
                     .setMemberId(id)
                     .setInstanceId(session.member.getInstanceId())
-                    .setMetadata(
-                            ClassicMessages.metadataOf(session.member, protocol).orElseThrow()));
+                    .setMetadata(metadataOf(session.member, protocol).orElseThrow()));
         }
         return ClassicReply.newBuilder().setJoined(joined).build();
     }
@@ -373,7 +385,7 @@ final class ClassicGroup {
             error = ClassicError.GROUP_MAX_SIZE_REACHED;
         }
         if (error != ClassicError.NONE) {
-            out.respond(requestId, ClassicMessages.status(error));
+            out.respond(requestId, status(error));
             return;
         }
         Session sender = session(sync.getSender().getMemberId());
@@ -411,7 +423,7 @@ final class ClassicGroup {
             String id = identity.getMemberId().isEmpty() && instance != null
                     ? instance.member.getId()
                     : identity.getMemberId();
-            ClassicError error = checkMember(ClassicMessages.identity(id, identity.getInstanceId()));
+            ClassicError error = checkMember(identity(id, identity.getInstanceId()));
             if (error == ClassicError.NONE) {
                 remove(session(id), ClassicError.UNKNOWN_MEMBER_ID, out);
             }
@@ -451,7 +463,7 @@ final class ClassicGroup {
             return;
         }
         if (timedOut) {
-            removeIf(session -> session.heldRequest == null && !ClassicMessages.isStatic(session.member), out);
+            removeIf(session -> session.heldRequest == null && !isStatic(session.member), out);
             startPhaseTimeout(nowMillis); // applies if only static members remain, and none of them has joined
         }
         if (timedOut && sessions.values().stream().anyMatch(session -> session.heldRequest != null)) {
@@ -482,16 +494,16 @@ final class ClassicGroup {
     private Session add(ClassicMember member, long nowMillis) {
         Session session = new Session(member, nowMillis);
         sessions.put(member.getId(), session);
-        if (ClassicMessages.isStatic(member)) {
+        if (isStatic(member)) {
             byInstanceId.put(member.getInstanceId(), session);
         }
-        memberBytes += ClassicMessages.sizeBytes(member);
+        memberBytes += sizeBytes(member);
         return session;
     }
 
     private void update(ClassicMember member) {
         Session session = session(member.getId());
-        memberBytes += ClassicMessages.sizeBytes(member) - ClassicMessages.sizeBytes(session.member);
+        memberBytes += sizeBytes(member) - sizeBytes(session.member);
         session.member = member;
     }
 
@@ -503,17 +515,17 @@ final class ClassicGroup {
 
     private void remove(Session session, ClassicError heldRequestError, ClassicOutput out) {
         if (session.heldRequest != null) {
-            out.respond(session.heldRequest, ClassicMessages.status(heldRequestError));
+            out.respond(session.heldRequest, status(heldRequestError));
         }
         sessions.remove(session.member.getId());
         byInstanceId.remove(session.member.getInstanceId());
         assignments.remove(session.member.getId());
-        memberBytes -= ClassicMessages.sizeBytes(session.member);
+        memberBytes -= sizeBytes(session.member);
     }
 
     /** Holds a request. A member has at most one, so an earlier request ends. */
     private static void hold(Session session, long requestId, long nowMillis, ClassicOutput out) {
-        release(session, ClassicMessages.status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
+        release(session, status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
         session.heldRequest = requestId;
     }
 

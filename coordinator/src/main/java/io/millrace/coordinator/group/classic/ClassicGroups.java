@@ -1,5 +1,11 @@
 package io.millrace.coordinator.group.classic;
 
+import static io.millrace.coordinator.classic.ClassicMessages.identity;
+import static io.millrace.coordinator.classic.ClassicMessages.isStatic;
+import static io.millrace.coordinator.classic.ClassicMessages.ownerOf;
+import static io.millrace.coordinator.classic.ClassicMessages.sizeBytes;
+import static io.millrace.coordinator.classic.ClassicMessages.status;
+
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.IdSource;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
@@ -117,7 +123,7 @@ public final class ClassicGroups {
             case HEARTBEAT -> {
                 ClassicCommand.Heartbeat heartbeat = command.getHeartbeat();
                 ClassicError error = group.heartbeat(heartbeat.getSender(), heartbeat.getGeneration(), nowMillis);
-                out.respond(requestId, ClassicMessages.status(error));
+                out.respond(requestId, status(error));
                 return; // a heartbeat only postpones a deadline, so the schedule remains valid
             }
             case JOIN -> {
@@ -125,7 +131,7 @@ public final class ClassicGroups {
                 if (error == ClassicError.NONE) {
                     group.join(requestId, command.getJoin(), nowMillis, out);
                 } else {
-                    out.respond(requestId, ClassicMessages.status(error));
+                    out.respond(requestId, status(error));
                 }
             }
             case SYNC -> {
@@ -152,25 +158,24 @@ public final class ClassicGroups {
     private ClassicError admit(String name, ClassicGroup group, ClassicCommand.Join join, long nowMillis) {
         ClassicMember member = join.getMember();
         OfferedId id = new OfferedId(name, member.getId());
-        boolean wasOffered =
-                !ClassicMessages.isStatic(member) && nowMillis < offeredIds.getOrDefault(id, Long.MIN_VALUE);
+        boolean wasOffered = !isStatic(member) && nowMillis < offeredIds.getOrDefault(id, Long.MIN_VALUE);
         if (join.getIdSource() == IdSource.CLIENT && !wasOffered) {
-            ClassicError error = group.checkMember(ClassicMessages.identity(member.getId(), member.getInstanceId()));
+            ClassicError error = group.checkMember(identity(member.getId(), member.getInstanceId()));
             if (error != ClassicError.NONE) {
                 return error;
             }
         }
         ClassicMember before = group.predecessor(member);
-        long growth = ClassicMessages.sizeBytes(member) - (before == null ? 0 : ClassicMessages.sizeBytes(before));
+        long growth = sizeBytes(member) - (before == null ? 0 : sizeBytes(before));
         if (before != null && !before.getInstanceId().equals(member.getInstanceId())) {
             return ClassicError.FENCED_INSTANCE_ID;
         } else if (!group.supports(join)) {
             return ClassicError.INCONSISTENT_GROUP_PROTOCOL;
         } else if ((before == null && group.size() >= membersMax)
                 || group.memberBytes() + growth > GROUP_METADATA_BYTES_MAX
-                || growth > totalBytes.available(group.owners().findFirst().orElse(ClassicMessages.ownerOf(member)))) {
+                || growth > totalBytes.available(group.owners().findFirst().orElse(ownerOf(member)))) {
             return ClassicError.GROUP_MAX_SIZE_REACHED;
-        } else if (join.getIdSource() == IdSource.OFFERED && !ClassicMessages.isStatic(member) && before == null) {
+        } else if (join.getIdSource() == IdSource.OFFERED && !isStatic(member) && before == null) {
             offeredIds.put(id, nowMillis + member.getSessionTimeoutMillis());
             if (offeredIds.size() > OFFERED_IDS_MAX) {
                 offeredIds.remove(offeredIds.keySet().iterator().next());

@@ -184,8 +184,8 @@ final class ClassicMembership {
         @Override
         public void store(String group, ClassicGroupMetadata metadata) {
             long epoch = table.group(group).map(ConsumerGroup::epoch).orElse(0L); // ahead in a mixed group
-            decision.emit(new CoordinatorRecord.GroupRecord(group, Math.max(epoch, metadata.getGeneration()), 0));
-            decision.emit(new CoordinatorRecord.ClassicRecord(group, metadata));
+            decision.emit(GroupRecords.group(group, Math.max(epoch, metadata.getGeneration()), 0));
+            decision.emit(GroupRecords.classic(group, metadata));
         }
 
         @Override

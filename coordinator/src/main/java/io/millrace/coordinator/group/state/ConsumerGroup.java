@@ -2,6 +2,10 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.format.StoredConsumerTimeouts;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.format.StoredOwner;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.GroupState;
@@ -29,14 +33,24 @@ public final class ConsumerGroup {
     static final String CREATOR = "";
 
     private final String name;
+
+    /** Never decreases. Grants take their epochs from it, so a partition's new owner has a higher one than the last. */
     private long epoch;
+
     private long emptyMillis;
     private boolean damaged;
     private StoredConsumerTimeouts timeouts = StoredConsumerTimeouts.getDefaultInstance();
+
+    /** While {@link #members} has entries, this is absent or has members too. */
     private Optional<ClassicGroupMetadata> classic = Optional.empty();
+
+    /** All use the same protocol. At most one of them owns or is revoking any partition. */
     private final SortedMap<String, Member> members = new TreeMap<>();
+
     private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
     private final SortedMap<String, Owner> principals = new TreeMap<>();
+
+    /** The sum of the heap sizes of {@link #offsets}. */
     private long offsetBytes;
 
     /** A cache, which is not part of the stored state. */
@@ -50,36 +64,45 @@ public final class ConsumerGroup {
     }
 
     /** Applies a record. This is the only method that changes the group. */
-    void apply(CoordinatorRecord record) {
-        if (record instanceof CoordinatorRecord.GroupRecord updated) {
-            epoch = updated.epoch();
-            emptyMillis = updated.emptyMillis();
-        } else if (record instanceof CoordinatorRecord.MemberRecord updated) {
-            members.put(updated.memberId(), updated.member());
-            discardUnusedClassicState();
-        } else if (record instanceof CoordinatorRecord.ClassicRecord updated) {
-            classic = Optional.of(updated.metadata());
-            if (!members.isEmpty()) {
+    void apply(StoredGroupRecord record) {
+        switch (record.getTypeCase()) {
+            case GROUP -> {
+                epoch = record.getGroup().getEpoch();
+                emptyMillis = record.getGroup().getEmptyMillis();
+            }
+            case MEMBER -> {
+                members.put(record.getMember().getMemberId(), Member.of(record.getMember()));
                 discardUnusedClassicState();
             }
-        } else if (record instanceof CoordinatorRecord.TimeoutsRecord updated) {
-            timeouts = updated.overrides();
-        } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
-            members.remove(removed.memberId());
-            principals.remove(removed.memberId());
-            discardUnusedClassicState(); // a truncated log may lack the member's other records
-        } else if (record instanceof CoordinatorRecord.OwnerRecord owned) {
-            principals.put(owned.memberId(), owned.owner());
-        } else if (record instanceof CoordinatorRecord.OffsetRecord updated) {
-            offsetBytes += updated.committed().heapBytes() - offsetBytes(updated.partition());
-            offsets.put(updated.partition(), updated.committed());
-        } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
-            offsetBytes -= offsetBytes(removed.partition());
-            offsets.remove(removed.partition());
-        } else if (record instanceof CoordinatorRecord.GroupDamaged) {
-            damaged = true;
-        } else {
-            throw new IllegalStateException("unexpected record: " + record);
+            case MEMBER_TOMBSTONE -> {
+                members.remove(record.getMemberTombstone());
+                principals.remove(record.getMemberTombstone());
+                discardUnusedClassicState(); // a truncated log may lack the member's other records
+            }
+            case OWNER -> {
+                StoredOwner owner = record.getOwner();
+                principals.put(owner.getMemberId(), new Owner(owner.getPrincipal(), owner.getExempt()));
+            }
+            case CLASSIC -> {
+                classic = Optional.of(record.getClassic());
+                if (!members.isEmpty()) {
+                    discardUnusedClassicState();
+                }
+            }
+            case OFFSET -> {
+                PartitionKey partition = GroupMessages.partitionOf(record.getOffset());
+                OffsetAndMetadata committed = OffsetAndMetadata.of(record.getOffset());
+                offsetBytes += committed.heapBytes() - offsetBytes(partition);
+                offsets.put(partition, committed);
+            }
+            case OFFSET_TOMBSTONE -> {
+                PartitionKey partition = CommonMessages.decode(record.getOffsetTombstone());
+                offsetBytes -= offsetBytes(partition);
+                offsets.remove(partition);
+            }
+            case TIMEOUTS -> timeouts = record.getTimeouts();
+            case DAMAGED -> damaged = true;
+            default -> throw new IllegalStateException("unexpected record: " + record.getTypeCase());
         }
     }
 
@@ -88,20 +111,20 @@ public final class ConsumerGroup {
     }
 
     /** Returns the records that recreate this group from scratch. */
-    List<CoordinatorRecord> records() {
-        List<CoordinatorRecord> records = new ArrayList<>();
-        records.add(new CoordinatorRecord.GroupRecord(name, epoch, emptyMillis));
+    List<KeyedRecord<StoredGroupRecord>> records() {
+        List<KeyedRecord<StoredGroupRecord>> records = new ArrayList<>();
+        records.add(GroupRecords.group(name, epoch, emptyMillis));
         if (damaged) {
-            records.add(new CoordinatorRecord.GroupDamaged(name));
+            records.add(GroupRecords.damaged(name));
         }
         if (!timeouts.equals(StoredConsumerTimeouts.getDefaultInstance())) {
-            records.add(new CoordinatorRecord.TimeoutsRecord(name, timeouts));
+            records.add(GroupRecords.timeouts(name, timeouts));
         }
-        principals.forEach((id, owner) -> records.add(new CoordinatorRecord.OwnerRecord(name, id, owner)));
-        classic.ifPresent(metadata -> records.add(new CoordinatorRecord.ClassicRecord(name, metadata)));
-        members.forEach((id, member) -> records.add(new CoordinatorRecord.MemberRecord(name, id, member)));
+        principals.forEach((id, owner) -> records.add(GroupRecords.owner(name, id, owner)));
+        classic.ifPresent(metadata -> records.add(GroupRecords.classic(name, metadata)));
+        members.forEach((id, member) -> records.add(GroupRecords.member(name, id, member)));
         offsets.forEach(
-                (partition, committed) -> records.add(new CoordinatorRecord.OffsetRecord(name, partition, committed)));
+                (partition, committed) -> records.add(GroupRecords.offset(name, committed.toStored(partition))));
         return records;
     }
 

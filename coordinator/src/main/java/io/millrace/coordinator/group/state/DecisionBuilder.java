@@ -1,15 +1,27 @@
 package io.millrace.coordinator.group.state;
 
+import static io.millrace.coordinator.runtime.InvariantViolation.check;
+
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGrant;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.format.StoredPendingOffset;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** A builder that collects the records of one decision of a {@link GroupStateMachine}. */
 final class DecisionBuilder {
@@ -23,8 +35,12 @@ final class DecisionBuilder {
     final Map<String, MixedGroups.Before> mixedBefore = new TreeMap<>();
 
     private final Map<String, Long> epochs = new HashMap<>();
+
+    /** The partitions that this decision has granted, by group. */
+    private final Map<String, Set<PartitionKey>> granted = new TreeMap<>();
+
     /** The records by key. Only the last record for each key is written. */
-    private final Map<Object, CoordinatorRecord> records = new LinkedHashMap<>();
+    private final Map<Object, KeyedRecord<StoredGroupRecord>> records = new LinkedHashMap<>();
 
     private final Map<Object, StateChange.Completion<GroupReply>> completions = new LinkedHashMap<>();
     private Optional<Decision.Deferral> deferral = Optional.empty();
@@ -38,37 +54,41 @@ final class DecisionBuilder {
     long newEpoch(String group) {
         return epochs.computeIfAbsent(group, name -> {
             long next = table.group(name).map(ConsumerGroup::epoch).orElse(0L) + 1;
-            emit(new CoordinatorRecord.GroupRecord(name, next, 0));
+            emit(GroupRecords.group(name, next, 0));
             return next;
         });
     }
 
-    void emit(CoordinatorRecord record) {
-        Optional<Owner> creator = table.group(record.group()).map(group -> group.principalOf(ConsumerGroup.CREATOR));
+    /** Applies a record to the table, and adds it to the decision. */
+    void emit(KeyedRecord<StoredGroupRecord> keyed) {
+        String name = GroupRecords.groupOf(keyed.key());
+        StoredGroupRecord record = keyed.value();
+        if (table.group(name).filter(ConsumerGroup::isDamaged).isEmpty()) {
+            checkInvariants(name, record);
+        }
+        Optional<Owner> creator = table.group(name).map(group -> group.principalOf(ConsumerGroup.CREATOR));
         // Without adoption, the offsets in a restored or operator-created group would count for no fair share.
         boolean adopts = !caller.exempt() && creator.filter(Owner::exempt).isPresent();
-        boolean creates = creator.isEmpty() && record instanceof CoordinatorRecord.GroupRecord;
-        if (adopts
-                && (record instanceof CoordinatorRecord.OffsetRecord
-                        || record instanceof CoordinatorRecord.PendingOffset)) {
-            recordOwner(record.group(), ConsumerGroup.CREATOR);
+        boolean creates = creator.isEmpty() && record.hasGroup();
+        if (adopts && (record.hasOffset() || record.hasPendingOffset())) {
+            recordOwner(name, ConsumerGroup.CREATOR);
         }
-        table.group(record.group())
+        table.group(name)
                 .filter(group -> MixedGroups.isAffected(group, record))
-                .ifPresent(group -> mixedBefore.computeIfAbsent(group.name(), name -> MixedGroups.Before.of(group)));
-        table.apply(record);
-        Object key = keyOf(record);
+                .ifPresent(group -> mixedBefore.computeIfAbsent(name, first -> MixedGroups.Before.of(group)));
+        table.apply(keyed);
+        Object key = keyOf(name, record);
         records.remove(key);
-        records.put(key, record);
+        records.put(key, keyed);
         if (creates) {
-            recordOwner(record.group(), ConsumerGroup.CREATOR);
+            recordOwner(name, ConsumerGroup.CREATOR);
         }
     }
 
     /** Binds a new member or group to the caller. */
     void recordOwner(String group, String memberId) {
         if (!caller.equals(Owner.NONE)) {
-            emit(new CoordinatorRecord.OwnerRecord(group, memberId, caller));
+            emit(GroupRecords.owner(group, memberId, caller));
         }
     }
 
@@ -91,31 +111,67 @@ final class DecisionBuilder {
         return deferral;
     }
 
-    StateChange<CoordinatorRecord, GroupReply> build() {
+    StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> build() {
+        granted.forEach(
+                (name, partitions) -> table.group(name).ifPresent(group -> checkSoleHolders(group, partitions)));
         return new StateChange<>(List.copyOf(records.values()), List.copyOf(completions.values()));
     }
 
-    private static Object keyOf(CoordinatorRecord record) {
-        if (record instanceof CoordinatorRecord.MemberRecord updated) {
-            return new SessionTracker.Key(updated.group(), updated.memberId());
-        } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
-            return new SessionTracker.Key(removed.group(), removed.memberId());
-        } else if (record instanceof CoordinatorRecord.OffsetRecord updated) {
-            return List.of(updated.group(), updated.partition());
-        } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
-            return List.of(removed.group(), removed.partition());
-        } else if (record instanceof CoordinatorRecord.PendingOffset pending) {
-            return List.of(pending.group(), pending.producerId(), pending.partition());
-        } else if (record instanceof CoordinatorRecord.PendingOffsetTombstone removed) {
-            return List.of(removed.group(), removed.producerId(), removed.partition());
-        } else if (record instanceof CoordinatorRecord.Transactional marker) {
-            return List.of(marker.group(), marker.producerId());
-        } else if (record instanceof CoordinatorRecord.OwnerRecord owned) {
-            return List.of(owned.group(), owned.memberId());
-        } else if (record instanceof CoordinatorRecord.ClassicRecord
-                || record instanceof CoordinatorRecord.TimeoutsRecord) {
-            return List.of(record.group(), record.getClass());
+    /** Checks only the step that a record makes, so that no state that was loaded from the log can fail a check. */
+    private void checkInvariants(String name, StoredGroupRecord record) {
+        String key = GroupRecords.keyOf(name);
+        if (record.hasGroup()) {
+            long before = table.group(name).map(ConsumerGroup::epoch).orElse(0L);
+            check(record.getGroup().getEpoch() >= before, key, "the group epoch never decreases");
+        } else if (record.hasPendingOffset()) {
+            StoredPendingOffset pending = record.getPendingOffset();
+            long lastMarker = table.transactions(name).lastMarker(pending.getProducerId());
+            check(pending.getTransactionNumber() > lastMarker, key, "an ended transaction gets no offsets");
+        } else if (record.hasMember()) {
+            Map<PartitionKey, Long> before = table.group(name)
+                    .flatMap(group -> group.member(record.getMember().getMemberId()))
+                    .map(Member::ownedSince)
+                    .orElseGet(TreeMap::new);
+            for (StoredGrant grant : record.getMember().getOwnedList()) {
+                PartitionKey partition = CommonMessages.decode(grant.getPartition());
+                if (!before.containsKey(partition)) {
+                    check(Objects.equals(epochs.get(name), grant.getEpoch()), key, "a grant has a new group epoch");
+                    granted.computeIfAbsent(name, first -> new HashSet<>()).add(partition);
+                }
+            }
         }
-        return record.group();
+    }
+
+    /** Visits the whole group once, as the search for free partitions did. */
+    private static void checkSoleHolders(ConsumerGroup group, Set<PartitionKey> partitions) {
+        Set<PartitionKey> seen = new HashSet<>();
+        boolean sole = group.members().values().stream()
+                .flatMap(member -> Stream.concat(member.owned().stream(), member.revoking().stream()))
+                .map(Member.HeldPartition::partition)
+                .filter(partitions::contains)
+                .allMatch(seen::add);
+        check(sole, GroupRecords.keyOf(group.name()), "a partition is granted only when no member holds it");
+    }
+
+    /** Identifies the part of a group that a record replaces. A tombstone has the key of the record that it deletes. */
+    private static Object keyOf(String group, StoredGroupRecord record) {
+        return switch (record.getTypeCase()) {
+            case GROUP, GROUP_TOMBSTONE -> group;
+            case MEMBER -> new SessionTracker.Key(group, record.getMember().getMemberId());
+            case MEMBER_TOMBSTONE -> new SessionTracker.Key(group, record.getMemberTombstone());
+            case OWNER -> List.of(group, record.getOwner().getMemberId());
+            case OFFSET -> List.of(group, GroupMessages.partitionOf(record.getOffset()));
+            case OFFSET_TOMBSTONE -> List.of(group, CommonMessages.decode(record.getOffsetTombstone()));
+            case PENDING_OFFSET -> keyOf(group, record.getPendingOffset());
+            case PENDING_OFFSET_TOMBSTONE -> keyOf(group, record.getPendingOffsetTombstone());
+            case TRANSACTION_MARKER ->
+                List.of(group, record.getTransactionMarker().getProducerId());
+            case TRANSACTION_MARKER_TOMBSTONE -> List.of(group, record.getTransactionMarkerTombstone());
+            case CLASSIC, TIMEOUTS, DAMAGED, BARRIER, TYPE_NOT_SET -> List.of(group, record.getTypeCase());
+        };
+    }
+
+    private static Object keyOf(String group, StoredPendingOffset pending) {
+        return List.of(group, pending.getProducerId(), GroupMessages.partitionOf(pending.getOffset()));
     }
 }

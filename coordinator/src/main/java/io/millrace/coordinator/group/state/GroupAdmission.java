@@ -1,9 +1,10 @@
 package io.millrace.coordinator.group.state;
 
+import static io.millrace.coordinator.classic.ClassicMessages.identity;
+
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
 import io.millrace.coordinator.classic.ClassicMember;
-import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.group.classic.ClassicGroups;
 import io.millrace.node.capacity.Owner;
@@ -41,15 +42,14 @@ final class GroupAdmission {
         return switch (command.getTypeCase()) {
             case HEARTBEAT -> {
                 GroupCommand.Heartbeat it = command.getHeartbeat();
-                Identity sender = ClassicMessages.identity(
-                        it.getMemberId(), it.getSettings().getInstanceId());
+                Identity sender = identity(it.getMemberId(), it.getSettings().getInstanceId());
                 var topics = MemberSettings.requestedBy(it).map(MemberSettings::topics);
                 yield checkHeartbeat(group, sender, it.getEpoch() == 0, topics, caller)
                         .or(() -> checkPattern(group, sender, it.getSettings().getPattern(), caller));
             }
             case CONSUMER_HEARTBEAT -> {
                 GroupCommand.ConsumerHeartbeat it = command.getConsumerHeartbeat();
-                Identity sender = ClassicMessages.identity(it.getMemberId(), it.getInstanceId());
+                Identity sender = identity(it.getMemberId(), it.getInstanceId());
                 yield checkHeartbeat(group, sender, it.getEpoch() == 0, KafkaConsumerMembership.newTopics(it), caller)
                         .or(() -> checkPattern(group, sender, it.getPattern(), caller));
             }
@@ -75,7 +75,7 @@ final class GroupAdmission {
 
     private Optional<ApiError> checkMember(ConsumerGroup group, String memberId, Owner caller) {
         boolean foreign = !group.principalOf(memberId).admits(caller)
-                || classic.isForeign(group.name(), ClassicMessages.identity(memberId, ""), caller);
+                || classic.isForeign(group.name(), identity(memberId, ""), caller);
         return foreign && !memberId.isEmpty() ? unknown(group, memberId) : Optional.empty();
     }
 
@@ -122,7 +122,7 @@ final class GroupAdmission {
         ClassicMember joining = command.getJoin().getMember();
         List<Identity> named =
                 switch (command.getTypeCase()) {
-                    case JOIN -> List.of(ClassicMessages.identity(joining.getId(), joining.getInstanceId()));
+                    case JOIN -> List.of(identity(joining.getId(), joining.getInstanceId()));
                     case SYNC -> List.of(command.getSync().getSender());
                     case HEARTBEAT -> List.of(command.getHeartbeat().getSender());
                     case LEAVE -> command.getLeave().getMembersList();

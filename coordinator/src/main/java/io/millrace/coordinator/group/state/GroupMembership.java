@@ -1,5 +1,7 @@
 package io.millrace.coordinator.group.state;
 
+import static io.millrace.coordinator.group.state.GroupMessages.rejected;
+
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
@@ -125,20 +127,20 @@ final class GroupMembership {
         Optional<Member> found = group.flatMap(known -> known.member(heartbeat.getMemberId()));
         Optional<ApiError> conflict = heartbeat.getEpoch() == 0 ? checkProtocol(key.group(), false) : Optional.empty();
         if (conflict.isPresent()) {
-            return GroupMessages.rejected(conflict.get());
+            return rejected(conflict.get());
         } else if (found.isEmpty() && heartbeat.getEpoch() == 0) {
             return join(heartbeat, decision);
         } else if (found.isEmpty()
                 || found.get().temporarilyLeft()
                 || found.get().isKafkaConsumer()) {
-            return GroupMessages.rejected(new ApiError.UnknownMember(key.group(), key.memberId()));
+            return rejected(new ApiError.UnknownMember(key.group(), key.memberId()));
         }
         Member member = found.get();
         boolean isRejoin = heartbeat.getEpoch() == 0;
         if (heartbeat.getEpoch() > member.epoch()) {
-            return GroupMessages.rejected(epochAheadError(key.memberId(), heartbeat.getEpoch(), member));
+            return rejected(epochAheadError(key.memberId(), heartbeat.getEpoch(), member));
         } else if (!isRejoin && heartbeat.getEpoch() < sessions.seenEpoch(key)) {
-            return GroupMessages.rejected(
+            return rejected(
                     new ApiError.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.getEpoch(), member.epoch()));
         }
         Optional<MemberSettings> requested = MemberSettings.requestedBy(heartbeat);
@@ -147,7 +149,7 @@ final class GroupMembership {
                 .orElse(member.settings());
         Optional<ApiError> problem = requested.flatMap(changed -> validate(changed, member.settings()));
         if (problem.isPresent()) {
-            return GroupMessages.rejected(problem.get());
+            return rejected(problem.get());
         }
         sessions.renew(key, decision.nowMillis + membership.sessionTimeoutMillis());
         sessions.observeEpoch(key, heartbeat.getEpoch());
@@ -156,7 +158,7 @@ final class GroupMembership {
         }
         boolean changed = !isRejoin && !membership.equals(member.settings());
         if (changed) {
-            decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), member.with(membership)));
+            decision.emit(GroupRecords.member(key.group(), key.memberId(), member.with(membership)));
             updateTargets(group.orElseThrow(), decision);
         }
         boolean released = !isRejoin && confirmRevocations(key, heartbeat, decision);
@@ -179,7 +181,7 @@ final class GroupMembership {
 
     private GroupReply join(GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
         if (!heartbeat.hasSettings()) {
-            return GroupMessages.rejected(new ApiError.InvalidRequest("subscription", "is required when joining"));
+            return rejected(new ApiError.InvalidRequest("subscription", "is required when joining"));
         }
         Optional<ApiError> problem = add(
                 heartbeat.getGroup(),
@@ -188,7 +190,7 @@ final class GroupMembership {
                 Optional.empty(),
                 decision);
         if (problem.isPresent()) {
-            return GroupMessages.rejected(problem.get());
+            return rejected(problem.get());
         }
         reconcile(table.group(heartbeat.getGroup()).orElseThrow(), decision);
         return assigned(heartbeat.getGroup(), heartbeat.getMemberId());
@@ -245,7 +247,7 @@ final class GroupMembership {
             member = member.withTarget(previousInstance.get().getValue().target());
             remove(name, previousInstance.get().getKey(), decision);
         }
-        decision.emit(new CoordinatorRecord.MemberRecord(name, memberId, member));
+        decision.emit(GroupRecords.member(name, memberId, member));
         decision.recordOwner(name, memberId);
         SessionTracker.Key key = new SessionTracker.Key(name, memberId);
         sessions.renew(key, decision.nowMillis + membership.sessionTimeoutMillis());
@@ -298,7 +300,7 @@ final class GroupMembership {
 
     private void updateRevoking(
             SessionTracker.Key key, Member member, SortedMap<PartitionKey, Long> remaining, DecisionBuilder decision) {
-        decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), member.withRevoking(remaining)));
+        decision.emit(GroupRecords.member(key.group(), key.memberId(), member.withRevoking(remaining)));
         if (remaining.isEmpty()) {
             sessions.finishRevocation(key);
         }
@@ -312,7 +314,7 @@ final class GroupMembership {
         }
         if (leave.getRetainAssignment() && found.get().settings().isStatic()) {
             SessionTracker.Key key = new SessionTracker.Key(leave.getGroup(), leave.getMemberId());
-            decision.emit(new CoordinatorRecord.MemberRecord(
+            decision.emit(GroupRecords.member(
                     leave.getGroup(), leave.getMemberId(), found.get().leftTemporarily()));
             completeHeartbeat(leave.getGroup(), leave.getMemberId(), decision);
             sessions.finishRevocation(key);
@@ -332,11 +334,11 @@ final class GroupMembership {
 
     private void remove(String group, String memberId, DecisionBuilder decision) {
         long epoch = decision.newEpoch(group);
-        decision.emit(new CoordinatorRecord.MemberTombstone(group, memberId));
+        decision.emit(GroupRecords.memberTombstone(group, memberId));
         sessions.remove(new SessionTracker.Key(group, memberId));
         completeHeartbeat(group, memberId, decision);
         if (table.group(group).orElseThrow().members().isEmpty()) {
-            decision.emit(new CoordinatorRecord.GroupRecord(group, epoch, 0));
+            decision.emit(GroupRecords.group(group, epoch, 0));
         }
     }
 
@@ -348,7 +350,7 @@ final class GroupMembership {
                 .map(member -> GroupReply.newBuilder()
                         .setAssigned(assignmentOf(member))
                         .build())
-                .orElseGet(() -> GroupMessages.rejected(new ApiError.UnknownMember(group, memberId)));
+                .orElseGet(() -> rejected(new ApiError.UnknownMember(group, memberId)));
     }
 
     HeartbeatResponse assignmentOf(Member member) {
@@ -374,7 +376,7 @@ final class GroupMembership {
                 target.retainAll(member.target());
             }
             if (!member.target().equals(target)) {
-                decision.emit(new CoordinatorRecord.MemberRecord(group.name(), id, member.withTarget(target)));
+                decision.emit(GroupRecords.member(group.name(), id, member.withTarget(target)));
             }
         });
     }
@@ -408,7 +410,7 @@ final class GroupMembership {
                 }
             }
             if (revokes || grants) {
-                decision.emit(new CoordinatorRecord.MemberRecord(
+                decision.emit(GroupRecords.member(
                         group.name(), id, member.withOwned(owned, revoking, decision.newEpoch(group.name()))));
                 completeHeartbeat(group.name(), id, decision);
             }

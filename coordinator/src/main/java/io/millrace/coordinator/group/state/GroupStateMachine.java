@@ -1,16 +1,20 @@
 package io.millrace.coordinator.group.state;
 
+import static io.millrace.coordinator.group.state.GroupMessages.rejected;
+
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredConsumerTimeouts;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
@@ -35,7 +39,8 @@ import java.util.stream.Stream;
  * The state machine for the groups of one coordinator. It manages the life cycle of groups, and passes commits to
  * {@link OffsetCommits} and membership commands to {@link GroupMembership} and {@link ClassicMembership}.
  */
-public final class GroupStateMachine implements CoordinatorStateMachine<GroupCommand, CoordinatorRecord, GroupReply> {
+public final class GroupStateMachine
+        implements CoordinatorStateMachine<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> {
     /** The maximum interval between records of how long groups have been empty. */
     private static final long EMPTY_RECORD_INTERVAL_MILLIS = 3_600_000;
 
@@ -140,17 +145,18 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     @Override
-    public List<CoordinatorRecord> snapshot(String key) {
-        return table.records(CoordinatorRecord.groupOf(key));
+    public List<KeyedRecord<StoredGroupRecord>> snapshot(String key) {
+        return table.records(GroupRecords.groupOf(key));
     }
 
     @Override
-    public Decision<CoordinatorRecord, GroupReply> handle(GroupCommand command, long nowMillis) {
+    public Decision<KeyedRecord<StoredGroupRecord>, GroupReply> handle(GroupCommand command, long nowMillis) {
         return handle(command, Owner.NONE, nowMillis);
     }
 
     @Override
-    public Decision<CoordinatorRecord, GroupReply> handle(GroupCommand command, Owner caller, long nowMillis) {
+    public Decision<KeyedRecord<StoredGroupRecord>, GroupReply> handle(
+            GroupCommand command, Owner caller, long nowMillis) {
         DecisionBuilder decision = new DecisionBuilder(table, nowMillis);
         decision.caller = caller;
         GroupReply reply = admission
@@ -161,10 +167,10 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         return new Decision<>(finish(decision), reply, decision.deferral());
     }
 
-    private StateChange<CoordinatorRecord, GroupReply> finish(DecisionBuilder decision) {
+    private StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> finish(DecisionBuilder decision) {
         mixed.finish(decision);
-        StateChange<CoordinatorRecord, GroupReply> change = decision.build();
-        change.records().forEach(record -> trackEmptiness(record.group(), decision.nowMillis));
+        StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> change = decision.build();
+        change.records().forEach(record -> trackEmptiness(GroupRecords.groupOf(record.key()), decision.nowMillis));
         return change;
     }
 
@@ -215,13 +221,13 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             case LIST_GROUPS -> list();
             case LIST_PENDING -> transactions.listPending();
             case LIST_POSITIONS -> positions(CommonMessages.decode(command.getListPositions()));
-            case TYPE_NOT_SET -> GroupMessages.rejected(GroupMessages.UNKNOWN_COMMAND);
+            case TYPE_NOT_SET -> rejected(GroupMessages.UNKNOWN_COMMAND);
         };
     }
 
     private GroupReply ifExists(GroupCommand command, Function<ConsumerGroup, GroupReply> handler) {
         String name = GroupMessages.groupOf(command);
-        return table.group(name).map(handler).orElseGet(() -> GroupMessages.rejected(new ApiError.UnknownGroup(name)));
+        return table.group(name).map(handler).orElseGet(() -> rejected(new ApiError.UnknownGroup(name)));
     }
 
     // Offsets.
@@ -230,31 +236,30 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private void markInUse(String name, DecisionBuilder decision) {
         Optional<ConsumerGroup> group = table.group(name);
         if (group.isEmpty() || group.get().emptyMillis() > 0) {
-            decision.emit(new CoordinatorRecord.GroupRecord(
-                    name, group.map(ConsumerGroup::epoch).orElse(0L), 0));
+            decision.emit(
+                    GroupRecords.group(name, group.map(ConsumerGroup::epoch).orElse(0L), 0));
         }
         emptySince.put(name, decision.nowMillis);
     }
 
     private GroupReply fetchOffsets(GroupCommand.FetchOffsets fetch, DecisionBuilder decision) {
         if (fetch.getRequireStable()) {
-            decision.emit(new CoordinatorRecord.Barrier(fetch.getGroup()));
+            decision.emit(GroupRecords.barrier(fetch.getGroup()));
         }
         Optional<ConsumerGroup> group = table.group(fetch.getGroup());
         if (!fetch.getMemberId().isEmpty()) {
             Optional<Member> member = group.flatMap(known -> known.member(fetch.getMemberId()));
             if (member.isEmpty()) {
-                return GroupMessages.rejected(new ApiError.UnknownMember(fetch.getGroup(), fetch.getMemberId()));
+                return rejected(new ApiError.UnknownMember(fetch.getGroup(), fetch.getMemberId()));
             } else if (member.get().isKafkaConsumer()
                     && fetch.getEpoch() != member.get().epoch()) {
-                return GroupMessages.rejected(new ApiError.FencedMemberEpoch(
+                return rejected(new ApiError.FencedMemberEpoch(
                         fetch.getGroup(),
                         fetch.getMemberId(),
                         fetch.getEpoch(),
                         member.get().epoch()));
             } else if (fetch.getEpoch() > member.get().epoch()) {
-                return GroupMessages.rejected(
-                        GroupMembership.epochAheadError(fetch.getMemberId(), fetch.getEpoch(), member.get()));
+                return rejected(GroupMembership.epochAheadError(fetch.getMemberId(), fetch.getEpoch(), member.get()));
             }
         }
         List<StoredOffset> offsets = group.map(GroupStateMachine::offsetsOf).orElse(List.of());
@@ -279,7 +284,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         Optional<Set<String>> classicTopics =
                 classic.describe(group).map(ClassicMembership::subscribedTopics).orElse(Optional.of(Set.of()));
         if (classicTopics.isEmpty()) {
-            return GroupMessages.rejected(new ApiError.GroupNotEmpty(group.name(), memberCount(group)));
+            return rejected(new ApiError.GroupNotEmpty(group.name(), memberCount(group)));
         }
         Set<String> subscribed = new HashSet<>(classicTopics.get());
         subscribed.addAll(topics.names(group.owners().keySet()).values()); // includes the matches of patterns
@@ -296,7 +301,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             }
             transactions.discard(group.name(), partition, pending -> true, decision);
             if (group.offsets().containsKey(partition)) {
-                decision.emit(new CoordinatorRecord.OffsetTombstone(group.name(), partition));
+                decision.emit(GroupRecords.offsetTombstone(group.name(), partition));
             }
         }
         return GroupReply.newBuilder()
@@ -315,13 +320,13 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 .build();
         StoredConsumerTimeouts effective = GroupMessages.effectiveTimeouts(after, change.getDefaults());
         if (!after.equals(before) && effective.getHeartbeatMillis() >= effective.getSessionMillis()) {
-            return GroupMessages.rejected(new ApiError.InvalidRequest(
+            return rejected(new ApiError.InvalidRequest(
                     "consumer.heartbeat.interval.ms",
                     "is " + effective.getHeartbeatMillis() + ", but must be below the session timeout of "
                             + effective.getSessionMillis()));
         } else if (!after.equals(before) && !change.getValidateOnly()) {
             markInUse(change.getGroup(), decision);
-            decision.emit(new CoordinatorRecord.TimeoutsRecord(change.getGroup(), after));
+            decision.emit(GroupRecords.timeouts(change.getGroup(), after));
         }
         return GroupReply.newBuilder().setConfigured(after).build();
     }
@@ -415,11 +420,11 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private GroupReply delete(ConsumerGroup group, DecisionBuilder decision) {
         int members = memberCount(group);
         if (members > 0) {
-            return GroupMessages.rejected(new ApiError.GroupNotEmpty(group.name(), members));
+            return rejected(new ApiError.GroupNotEmpty(group.name(), members));
         } else if (group.isDamaged()) { // the lost record may have been a marker
-            transactions.discard(pending -> pending.group().equals(group.name()), decision);
+            transactions.discard(group.name(), pending -> true, decision);
         } else if (hasPendingOffsets(group.name())) {
-            return GroupMessages.rejected(new ApiError.UnstableOffsets(group.name()));
+            return rejected(new ApiError.UnstableOffsets(group.name()));
         }
         deleteGroup(group.name(), decision);
         return GroupMessages.DONE;
@@ -430,12 +435,13 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     private void deleteGroup(String group, DecisionBuilder decision) {
-        decision.emit(new CoordinatorRecord.GroupTombstone(group));
+        decision.emit(GroupRecords.groupTombstone(group));
         emptySince.remove(group);
     }
 
     @Override
-    public StateChange<CoordinatorRecord, GroupReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
+    public StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> metadataChanged(
+            ClusterMetadata metadata, long nowMillis) {
         TopicsSnapshot now = TopicsSnapshot.of(metadata, authorizer);
         if (topics != TopicsSnapshot.NONE && now.hasSameTopics(topics) && security.equals(metadata.security())) {
             return StateChange.none();
@@ -445,13 +451,13 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     /** Handles a change of topics, partitions or racks. */
-    StateChange<CoordinatorRecord, GroupReply> topicsChanged(TopicsSnapshot now, long nowMillis) {
+    StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> topicsChanged(TopicsSnapshot now, long nowMillis) {
         DecisionBuilder decision = new DecisionBuilder(table, nowMillis);
         topics = now;
         for (ConsumerGroup group : List.copyOf(table.groups().values())) {
             for (PartitionKey partition : List.copyOf(group.offsets().keySet())) {
                 if (topics.isDeleted(partition)) {
-                    decision.emit(new CoordinatorRecord.OffsetTombstone(group.name(), partition));
+                    decision.emit(GroupRecords.offsetTombstone(group.name(), partition));
                 }
             }
         }
@@ -462,7 +468,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     /** Expires sessions, revocations and empty groups. See {@link #nextDeadlineMillis}. */
     @Override
-    public StateChange<CoordinatorRecord, GroupReply> expire(long nowMillis) {
+    public StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> expire(long nowMillis) {
         DecisionBuilder decision = new DecisionBuilder(table, nowMillis);
         membership.expire(decision);
         classic.expire(decision);
@@ -486,7 +492,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             if (empty >= limits.offsetsRetentionMillis()) {
                 deleteGroup(group.name(), decision);
             } else {
-                decision.emit(new CoordinatorRecord.GroupRecord(group.name(), group.epoch(), empty));
+                decision.emit(GroupRecords.group(group.name(), group.epoch(), empty));
                 emptySince.put(group.name(), decision.nowMillis);
             }
         }

@@ -1,6 +1,8 @@
 package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.format.StoredConsumerTimeouts;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import java.util.ArrayList;
@@ -44,15 +46,16 @@ public final class GroupTable {
      * Applies a record. Accepts records in any state, because a truncated log may start in the middle of a group's
      * history.
      */
-    public void apply(CoordinatorRecord record) {
-        charge(record, -1);
-        change(record);
-        charge(record, 1);
+    public void apply(KeyedRecord<StoredGroupRecord> record) {
+        String name = GroupRecords.groupOf(record.key());
+        charge(name, record.value(), -1);
+        change(name, record.value());
+        charge(name, record.value(), 1);
     }
 
     /** Adds or subtracts the state that a record can change. */
-    private void charge(CoordinatorRecord record, long sign) {
-        ConsumerGroup group = groups.get(record.group());
+    private void charge(String name, StoredGroupRecord record, long sign) {
+        ConsumerGroup group = groups.get(name);
         if (group == null) {
             return;
         }
@@ -61,11 +64,9 @@ public final class GroupTable {
         bytes.add(
                 creator,
                 sign * (group.offsetBytes() + transactions(group.name()).heapBytes()));
-        Set<String> memberIds = record instanceof CoordinatorRecord.OfMember it
-                ? Set.of(it.memberId())
-                : record instanceof CoordinatorRecord.GroupTombstone
-                        ? group.members().keySet()
-                        : Set.of();
+        Set<String> memberIds = record.hasGroupTombstone()
+                ? group.members().keySet()
+                : GroupRecords.memberIdOf(record).map(Set::of).orElse(Set.of());
         for (String id : memberIds) {
             group.member(id).ifPresent(member -> {
                 bytes.add(group.principalOf(id), sign * member.heapBytes());
@@ -86,34 +87,35 @@ public final class GroupTable {
         return owner.account() + "\n" + pattern;
     }
 
-    private void change(CoordinatorRecord record) {
-        if (record instanceof CoordinatorRecord.Transactional transactional) {
-            GroupTransactions known = transactions.computeIfAbsent(record.group(), GroupTransactions::new);
-            known.apply(transactional);
-            if (known.isEmpty()) {
-                transactions.remove(record.group());
+    private void change(String name, StoredGroupRecord record) {
+        switch (record.getTypeCase()) {
+            case GROUP, MEMBER, OWNER, CLASSIC, OFFSET, TIMEOUTS, DAMAGED ->
+                groups.computeIfAbsent(name, ConsumerGroup::new).apply(record);
+            case MEMBER_TOMBSTONE, OFFSET_TOMBSTONE -> group(name).ifPresent(known -> known.apply(record));
+            case GROUP_TOMBSTONE -> groups.remove(name);
+            case PENDING_OFFSET, PENDING_OFFSET_TOMBSTONE, TRANSACTION_MARKER, TRANSACTION_MARKER_TOMBSTONE -> {
+                GroupTransactions known = transactions.computeIfAbsent(name, GroupTransactions::new);
+                known.apply(record);
+                if (known.isEmpty()) {
+                    transactions.remove(name);
+                }
             }
-        } else if (record instanceof CoordinatorRecord.GroupTombstone tombstone) {
-            groups.remove(tombstone.group());
-        } else if (record instanceof CoordinatorRecord.MemberTombstone
-                || record instanceof CoordinatorRecord.OffsetTombstone) {
-            group(record.group()).ifPresent(known -> known.apply(record));
-        } else if (!(record instanceof CoordinatorRecord.Barrier)) {
-            groups.computeIfAbsent(record.group(), ConsumerGroup::new).apply(record);
+            case BARRIER -> {}
+            case TYPE_NOT_SET -> throw new IllegalStateException("the record has no type");
         }
     }
 
     /** Returns the records that recreate this table from an empty one. */
-    public List<CoordinatorRecord> records() {
-        List<CoordinatorRecord> records = new ArrayList<>();
+    public List<KeyedRecord<StoredGroupRecord>> records() {
+        List<KeyedRecord<StoredGroupRecord>> records = new ArrayList<>();
         groups.values().forEach(group -> records.addAll(group.records()));
         transactions.values().forEach(group -> records.addAll(group.records()));
         return records;
     }
 
     /** Returns the records that recreate everything that is stored under a group's name. */
-    List<CoordinatorRecord> records(String name) {
-        List<CoordinatorRecord> records = new ArrayList<>();
+    List<KeyedRecord<StoredGroupRecord>> records(String name) {
+        List<KeyedRecord<StoredGroupRecord>> records = new ArrayList<>();
         group(name).ifPresent(group -> records.addAll(group.records()));
         records.addAll(transactions(name).records());
         return records;
@@ -144,7 +146,7 @@ public final class GroupTable {
         return Stream.of(groups, transactions)
                 .flatMap(byName -> Stream.ofNullable(key.isEmpty() ? byName.ceilingKey(key) : byName.higherKey(key)))
                 .min(Comparator.naturalOrder())
-                .map(CoordinatorRecord::keyOf);
+                .map(GroupRecords::keyOf);
     }
 
     @Override

@@ -1,6 +1,9 @@
 package io.millrace.coordinator.group.state;
 
-import io.millrace.coordinator.group.state.CoordinatorRecord.PendingOffset;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.format.StoredLastMarker;
+import io.millrace.coordinator.format.StoredPendingOffset;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -14,62 +17,77 @@ import org.jspecify.annotations.Nullable;
 final class GroupTransactions {
     static final GroupTransactions NONE = new GroupTransactions("");
 
-    private final String group;
-    private final SortedMap<Long, SortedMap<PartitionKey, PendingOffset>> pending = new TreeMap<>();
+    final String group;
+
+    /** No inner map is empty. Each offset has a higher transaction number than its producer's last marker. */
+    private final SortedMap<Long, SortedMap<PartitionKey, StoredPendingOffset>> pending = new TreeMap<>();
+
+    /** A producer's number only increases, until it is forgotten. */
     private final SortedMap<Long, Long> lastMarkers = new TreeMap<>();
+
     private long heapBytes;
 
     /** The offsets of {@link #pending} by partition and producer id, so that a commit need not visit every producer. */
-    private final Map<PartitionKey, SortedMap<Long, PendingOffset>> byPartition = new TreeMap<>();
+    private final Map<PartitionKey, SortedMap<Long, StoredPendingOffset>> byPartition = new TreeMap<>();
 
     GroupTransactions(String group) {
         this.group = group;
     }
 
     /** Applies a record. This is the only method that changes the state. */
-    void apply(CoordinatorRecord.Transactional record) {
-        long producerId = record.producerId();
-        SortedMap<PartitionKey, PendingOffset> offsets = pending.computeIfAbsent(producerId, id -> new TreeMap<>());
-        if (record instanceof PendingOffset added) {
-            heapBytes += added.offset().heapBytes();
-            release(offsets.put(added.partition(), added));
-            byPartition
-                    .computeIfAbsent(added.partition(), first -> new TreeMap<>())
-                    .put(producerId, added);
-        } else if (record instanceof CoordinatorRecord.PendingOffsetTombstone removed) {
-            remove(offsets, producerId, removed.partition());
-        } else if (record instanceof CoordinatorRecord.MarkerRecord marker) {
-            lastMarkers.put(producerId, marker.transactionNumber());
-            pendingOf(producerId).stream()
-                    .filter(offset -> offset.transactionNumber() <= marker.transactionNumber())
-                    .forEach(offset -> remove(offsets, producerId, offset.partition()));
-        } else {
-            lastMarkers.remove(producerId);
+    void apply(StoredGroupRecord record) {
+        switch (record.getTypeCase()) {
+            case PENDING_OFFSET -> add(record.getPendingOffset());
+            case PENDING_OFFSET_TOMBSTONE -> remove(record.getPendingOffsetTombstone());
+            case TRANSACTION_MARKER -> {
+                StoredLastMarker marker = record.getTransactionMarker();
+                lastMarkers.put(marker.getProducerId(), marker.getTransactionNumber());
+                pendingOf(marker.getProducerId()).stream()
+                        .filter(offset -> offset.getTransactionNumber() <= marker.getTransactionNumber())
+                        .forEach(this::remove);
+            }
+            case TRANSACTION_MARKER_TOMBSTONE -> lastMarkers.remove(record.getTransactionMarkerTombstone());
+            default -> throw new IllegalStateException("unexpected record: " + record.getTypeCase());
         }
+    }
+
+    private void add(StoredPendingOffset offset) {
+        remove(offset);
+        PartitionKey partition = GroupMessages.partitionOf(offset.getOffset());
+        long producerId = offset.getProducerId();
+        pending.computeIfAbsent(producerId, first -> new TreeMap<>()).put(partition, offset);
+        byPartition.computeIfAbsent(partition, first -> new TreeMap<>()).put(producerId, offset);
+        heapBytes += OffsetAndMetadata.of(offset.getOffset()).heapBytes();
+    }
+
+    /** Removes the pending offset that has the same producer and partition, if there is one. */
+    private void remove(StoredPendingOffset offset) {
+        PartitionKey partition = GroupMessages.partitionOf(offset.getOffset());
+        removeFrom(byPartition, partition, offset.getProducerId());
+        StoredPendingOffset removed = removeFrom(pending, offset.getProducerId(), partition);
+        if (removed != null) {
+            heapBytes -= OffsetAndMetadata.of(removed.getOffset()).heapBytes();
+        }
+    }
+
+    private static <A, B> @Nullable StoredPendingOffset removeFrom(
+            Map<A, SortedMap<B, StoredPendingOffset>> index, A outer, B inner) {
+        Map<B, StoredPendingOffset> offsets = index.getOrDefault(outer, new TreeMap<>());
+        StoredPendingOffset removed = offsets.remove(inner);
         if (offsets.isEmpty()) {
-            pending.remove(producerId);
+            index.remove(outer);
         }
-    }
-
-    private void remove(Map<PartitionKey, PendingOffset> ofProducer, long producerId, PartitionKey partition) {
-        release(ofProducer.remove(partition));
-        Map<Long, PendingOffset> ofPartition = byPartition.get(partition);
-        if (ofPartition != null && ofPartition.remove(producerId) != null && ofPartition.isEmpty()) {
-            byPartition.remove(partition);
-        }
-    }
-
-    private void release(@Nullable PendingOffset removed) {
-        heapBytes -= removed == null ? 0 : removed.offset().heapBytes();
+        return removed;
     }
 
     long heapBytes() {
         return heapBytes;
     }
 
-    List<CoordinatorRecord> records() {
-        List<CoordinatorRecord> records = new ArrayList<>(markers());
-        records.addAll(pending());
+    List<KeyedRecord<StoredGroupRecord>> records() {
+        List<KeyedRecord<StoredGroupRecord>> records = new ArrayList<>();
+        lastMarkers.forEach((producerId, number) -> records.add(GroupRecords.marker(group, producerId, number)));
+        pending().forEach(offset -> records.add(GroupRecords.pendingOffset(group, offset)));
         return records;
     }
 
@@ -82,28 +100,26 @@ final class GroupTransactions {
         return lastMarkers.getOrDefault(producerId, 0L);
     }
 
-    List<CoordinatorRecord.MarkerRecord> markers() {
-        return lastMarkers.entrySet().stream()
-                .map(last -> new CoordinatorRecord.MarkerRecord(group, last.getKey(), last.getValue()))
-                .toList();
+    List<Long> producersWithMarkers() {
+        return List.copyOf(lastMarkers.keySet());
     }
 
     boolean hasPending() {
         return !pending.isEmpty();
     }
 
-    List<PendingOffset> pending() {
+    List<StoredPendingOffset> pending() {
         return pending.values().stream()
                 .flatMap(offsets -> offsets.values().stream())
                 .toList();
     }
 
-    List<PendingOffset> pendingOf(long producerId) {
+    List<StoredPendingOffset> pendingOf(long producerId) {
         return List.copyOf(
                 pending.getOrDefault(producerId, Collections.emptySortedMap()).values());
     }
 
-    List<PendingOffset> pendingFor(PartitionKey partition) {
+    List<StoredPendingOffset> pendingFor(PartitionKey partition) {
         return List.copyOf(byPartition
                 .getOrDefault(partition, Collections.emptySortedMap())
                 .values());

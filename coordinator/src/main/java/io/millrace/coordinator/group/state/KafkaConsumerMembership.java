@@ -124,7 +124,7 @@ final class KafkaConsumerMembership {
             if (problem.isPresent()) {
                 return problem;
             }
-            decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), member.with(settings)));
+            decision.emit(GroupRecords.member(key.group(), key.memberId(), member.with(settings)));
             members.updateTargets(table.group(key.group()).orElseThrow(), decision);
         }
         sessions.renew(key, decision.nowMillis + settings.sessionTimeoutMillis());
@@ -195,7 +195,7 @@ final class KafkaConsumerMembership {
             return member;
         }
         Member changed = member.withOwned(owned, revoking, advances ? decision.newEpoch(key.group()) : member.epoch());
-        decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), changed));
+        decision.emit(GroupRecords.member(key.group(), key.memberId(), changed));
         return changed;
     }
 

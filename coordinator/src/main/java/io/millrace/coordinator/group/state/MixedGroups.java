@@ -1,5 +1,7 @@
 package io.millrace.coordinator.group.state;
 
+import static io.millrace.coordinator.group.state.GroupMessages.rejected;
+
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
@@ -7,6 +9,7 @@ import io.millrace.coordinator.classic.ClassicMember;
 import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
@@ -57,10 +60,9 @@ final class MixedGroups {
         this.classic = classic;
     }
 
-    static boolean isAffected(ConsumerGroup group, CoordinatorRecord record) {
+    static boolean isAffected(ConsumerGroup group, StoredGroupRecord record) {
         return !group.members().isEmpty()
-                && (record instanceof CoordinatorRecord.ClassicRecord
-                        || (record instanceof CoordinatorRecord.OfMember && group.hasClassicMembers()));
+                && (record.hasClassic() || (GroupRecords.memberIdOf(record).isPresent() && group.hasClassicMembers()));
     }
 
     /** As in Kafka, an assignment with user data, such as that of Kafka Streams, cannot be changed. */
@@ -130,7 +132,7 @@ final class MixedGroups {
         ClassicCommand command = request.getCommand();
         ConsumerGroup group = table.group(request.getGroup()).orElse(null);
         if (command.getTypeCase() == ClassicCommand.TypeCase.TYPE_NOT_SET) {
-            return GroupMessages.rejected(GroupMessages.UNKNOWN_COMMAND);
+            return rejected(GroupMessages.UNKNOWN_COMMAND);
         } else if (group == null || group.members().isEmpty()) {
             return classic.handle(request.getGroup(), command, decision);
         } else if (command.getSync().getAssignmentsCount() > 0) {
@@ -157,7 +159,7 @@ final class MixedGroups {
         TopicsSnapshot topics = consumers.topics();
         Set<PartitionKey> reserved = reservedIn(group);
         if (reserved.stream().anyMatch(key -> topics.withId(key.topicId()).isEmpty() && !topics.isDeleted(key))) {
-            return GroupMessages.rejected(
+            return rejected(
                     new ApiError.CoordinatorUnavailable("the coordinator does not know all topics of the group yet"));
         }
         BiPredicate<String, Integer> isReserved = (name, number) -> topics.named(name)

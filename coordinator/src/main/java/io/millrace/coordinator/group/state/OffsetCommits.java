@@ -35,7 +35,10 @@ final class OffsetCommits {
 
     void topicsChanged(TopicsSnapshot now, DecisionBuilder decision) {
         topics = now;
-        transactions.discard(pending -> topics.isDeleted(pending.partition()), decision);
+        for (GroupTransactions known : table.transactions()) {
+            transactions.discard(
+                    known.group, pending -> topics.isDeleted(GroupMessages.partitionOf(pending.getOffset())), decision);
+        }
     }
 
     /** Handles a Millrace commit. A reset, a standalone commit that may rewind, waits for open transactions. */
@@ -202,10 +205,10 @@ final class OffsetCommits {
         transactions.discard(
                 name,
                 partition,
-                pending -> commit.getAllowRewind() || pending.offset().offset() <= position,
+                pending -> commit.getAllowRewind() || pending.getOffset().getOffset() <= position,
                 decision);
         if (!before.equals(Optional.of(committed))) {
-            decision.emit(new CoordinatorRecord.OffsetRecord(name, partition, committed));
+            decision.emit(GroupRecords.offset(name, offset.getStored()));
         }
         return position;
     }

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
-import io.millrace.coordinator.group.state.CoordinatorRecord.PendingOffset;
+import io.millrace.coordinator.format.StoredPendingOffset;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
 import java.util.LinkedHashMap;
@@ -47,7 +47,9 @@ final class TransactionalOffsets {
 
     TransactionalOffsets(GroupTable table, long nowMillis) {
         this.table = table;
-        table.transactions().forEach(group -> group.markers().forEach(marker -> remember(marker, nowMillis)));
+        for (GroupTransactions known : table.transactions()) {
+            known.producersWithMarkers().forEach(id -> remember(new Producer(known.group, id), nowMillis));
+        }
     }
 
     /** Returns why the transaction cannot take these offsets, or empty if it can. */
@@ -57,16 +59,15 @@ final class TransactionalOffsets {
         long number = request.getTransactionNumber();
         if (number <= known.lastMarker(request.getProducerId())
                 || known.pendingOf(request.getProducerId()).stream()
-                        .anyMatch(own -> own.transactionNumber() > number)) {
+                        .anyMatch(own -> own.getTransactionNumber() > number)) {
             return Optional.of(new ApiError.InvalidTransactionState(
                     "", "the transaction ended before its offsets reached the group coordinator"));
         }
         int overheadBytes = RECORD_OVERHEAD_BYTES + group.getBytes(UTF_8).length;
         long bytes = Stream.concat(
-                        known.pending().stream().map(PendingOffset::offset),
-                        request.getCommit().getOffsetsList().stream()
-                                .map(offset -> OffsetAndMetadata.of(offset.getStored())))
-                .mapToLong(offset -> (long) overheadBytes + offset.metadata().getBytes(UTF_8).length)
+                        known.pending().stream().map(StoredPendingOffset::getOffset),
+                        request.getCommit().getOffsetsList().stream().map(GroupCommand.PartitionOffset::getStored))
+                .mapToLong(offset -> (long) overheadBytes + offset.getMetadata().getBytes(UTF_8).length)
                 .sum();
         return bytes > PENDING_BYTES_PER_GROUP_MAX
                 ? Optional.of(new ApiError.TransactionLimitReached(
@@ -85,22 +86,21 @@ final class TransactionalOffsets {
                     .map(OffsetAndMetadata::offset)
                     .orElse(-1L);
             long sequence = 0;
-            for (PendingOffset earlier : table.transactions(group).pendingFor(partition)) {
-                sequence = Math.max(sequence, earlier.sequence() + 1);
-                if (earlier.producerId() == request.getProducerId()
-                        && earlier.transactionNumber() == request.getTransactionNumber()) {
-                    current = earlier.offset().offset();
+            for (StoredPendingOffset earlier : table.transactions(group).pendingFor(partition)) {
+                sequence = Math.max(sequence, earlier.getSequence() + 1);
+                if (earlier.getProducerId() == request.getProducerId()
+                        && earlier.getTransactionNumber() == request.getTransactionNumber()) {
+                    current = earlier.getOffset().getOffset();
                 }
             }
             if (request.getCommit().getAllowRewind() || offset.getStored().getOffset() >= current) {
                 current = offset.getStored().getOffset();
-                decision.emit(new PendingOffset(
-                        group,
-                        request.getProducerId(),
-                        request.getTransactionNumber(),
-                        partition,
-                        OffsetAndMetadata.of(offset.getStored()),
-                        sequence));
+                var pending = StoredPendingOffset.newBuilder()
+                        .setProducerId(request.getProducerId())
+                        .setTransactionNumber(request.getTransactionNumber())
+                        .setOffset(offset.getStored())
+                        .setSequence(sequence);
+                decision.emit(GroupRecords.pendingOffset(group, pending.build()));
             }
             committed.addOutcomesBuilder().setOffset(current);
         }
@@ -113,48 +113,52 @@ final class TransactionalOffsets {
         if (end.getTransactionNumber() <= table.transactions(group).lastMarker(end.getProducerId())) {
             return;
         }
-        for (PendingOffset own : table.transactions(group).pendingOf(end.getProducerId())) {
-            if (end.getCommit() && own.transactionNumber() == end.getTransactionNumber()) {
-                discard(group, own.partition(), other -> other.sequence() < own.sequence(), decision);
-                decision.emit(new CoordinatorRecord.OffsetRecord(group, own.partition(), own.offset()));
+        for (StoredPendingOffset own : table.transactions(group).pendingOf(end.getProducerId())) {
+            if (end.getCommit() && own.getTransactionNumber() == end.getTransactionNumber()) {
+                discard(
+                        group,
+                        GroupMessages.partitionOf(own.getOffset()),
+                        other -> other.getSequence() < own.getSequence(),
+                        decision);
+                decision.emit(GroupRecords.offset(group, own.getOffset()));
             }
         }
-        var marker = new CoordinatorRecord.MarkerRecord(group, end.getProducerId(), end.getTransactionNumber());
-        decision.emit(marker);
-        remember(marker, decision.nowMillis);
+        decision.emit(GroupRecords.marker(group, end.getProducerId(), end.getTransactionNumber()));
+        remember(new Producer(group, end.getProducerId()), decision.nowMillis);
         expire(decision);
     }
 
     /** Discards the selected pending offsets of a partition, because a later write replaces them. */
-    void discard(String group, PartitionKey partition, Predicate<PendingOffset> selected, DecisionBuilder decision) {
+    void discard(
+            String group, PartitionKey partition, Predicate<StoredPendingOffset> selected, DecisionBuilder decision) {
         table.transactions(group).pendingFor(partition).stream()
                 .filter(selected)
-                .forEach(pending -> discard(pending, decision));
+                .forEach(pending -> discard(group, pending, decision));
     }
 
-    /** Discards the selected pending offsets of all groups. */
-    void discard(Predicate<PendingOffset> selected, DecisionBuilder decision) {
-        table.transactions()
-                .forEach(group ->
-                        group.pending().stream().filter(selected).forEach(pending -> discard(pending, decision)));
+    /** Discards the selected pending offsets of a group. */
+    void discard(String group, Predicate<StoredPendingOffset> selected, DecisionBuilder decision) {
+        table.transactions(group).pending().stream()
+                .filter(selected)
+                .forEach(pending -> discard(group, pending, decision));
     }
 
-    private static void discard(PendingOffset pending, DecisionBuilder decision) {
-        decision.emit(new CoordinatorRecord.PendingOffsetTombstone(
-                pending.group(), pending.producerId(), pending.partition()));
+    private static void discard(String group, StoredPendingOffset pending, DecisionBuilder decision) {
+        decision.emit(GroupRecords.pendingOffsetTombstone(
+                group, pending.getProducerId(), GroupMessages.partitionOf(pending.getOffset())));
     }
 
     /** Returns the transactions that have pending offsets, as many as fit into a response. */
     GroupReply listPending() {
         GroupReply.PendingListed.Builder listed = GroupReply.PendingListed.newBuilder();
         table.transactions().stream()
-                .flatMap(group -> group.pending().stream())
-                .map(offset -> GroupReply.PendingTransaction.newBuilder()
-                        .setGroup(offset.group())
-                        .setProducerId(offset.producerId())
-                        .setTransactionNumber(offset.transactionNumber())
-                        .build())
-                .distinct()
+                .flatMap(known -> known.pending().stream()
+                        .map(offset -> GroupReply.PendingTransaction.newBuilder()
+                                .setGroup(known.group)
+                                .setProducerId(offset.getProducerId())
+                                .setTransactionNumber(offset.getTransactionNumber())
+                                .build())
+                        .distinct())
                 .limit(LISTED_MAX)
                 .forEach(listed::addTransactions);
         return GroupReply.newBuilder().setPendingListed(listed).build();
@@ -163,14 +167,13 @@ final class TransactionalOffsets {
     /** Returns the partitions that have pending offsets, in order. */
     List<PartitionKey> unstable(String group) {
         return table.transactions(group).pending().stream()
-                .map(PendingOffset::partition)
+                .map(pending -> GroupMessages.partitionOf(pending.getOffset()))
                 .distinct()
                 .sorted()
                 .toList();
     }
 
-    private void remember(CoordinatorRecord.MarkerRecord marker, long nowMillis) {
-        Producer producer = new Producer(marker.group(), marker.producerId());
+    private void remember(Producer producer, long nowMillis) {
         markerDeadlines.remove(producer);
         markerDeadlines.put(producer, nowMillis + MARKER_RETENTION_MILLIS);
     }
@@ -187,7 +190,7 @@ final class TransactionalOffsets {
                 || nextDeadlineMillis().stream().anyMatch(deadline -> deadline <= decision.nowMillis)) {
             Producer oldest = markerDeadlines.keySet().iterator().next();
             markerDeadlines.remove(oldest);
-            decision.emit(new CoordinatorRecord.MarkerTombstone(oldest.group(), oldest.id()));
+            decision.emit(GroupRecords.markerTombstone(oldest.group(), oldest.id()));
         }
     }
 }

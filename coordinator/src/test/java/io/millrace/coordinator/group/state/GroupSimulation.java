@@ -2,7 +2,9 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.state.SimulatedMembers.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -30,7 +32,7 @@ final class GroupSimulation implements SimulatedMembers.Environment {
     private long order;
 
     /** The committed records, in order. The first {@code logStart} of them are truncated. */
-    private final List<CoordinatorRecord> log = new ArrayList<>();
+    private final List<KeyedRecord<StoredGroupRecord>> log = new ArrayList<>();
 
     /** The state after applying the whole log. */
     private final GroupTable fullState = new GroupTable();
@@ -155,7 +157,7 @@ final class GroupSimulation implements SimulatedMembers.Environment {
         }
     }
 
-    private void append(CoordinatorRecord record) {
+    private void append(KeyedRecord<StoredGroupRecord> record) {
         log.add(record);
         fullState.apply(record);
     }
@@ -163,9 +165,9 @@ final class GroupSimulation implements SimulatedMembers.Environment {
     private void checkpoint() {
         commit();
         int from = log.size();
-        for (CoordinatorRecord record : coordinator.machine.table().records()) {
+        for (KeyedRecord<StoredGroupRecord> record : coordinator.machine.table().records()) {
             if (bug != InjectedBug.FORGETS_OFFSETS_IN_CHECKPOINTS
-                    || !(record instanceof CoordinatorRecord.OffsetRecord)) {
+                    || !record.value().hasOffset()) {
                 append(record);
             }
         }

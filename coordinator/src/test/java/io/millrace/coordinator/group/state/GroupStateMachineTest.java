@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
@@ -49,7 +51,7 @@ class GroupStateMachineTest {
     }
 
     private GroupReply handle(GroupCommand command) {
-        Decision<CoordinatorRecord, GroupReply> decision = machine.handle(command, now);
+        Decision<KeyedRecord<StoredGroupRecord>, GroupReply> decision = machine.handle(command, now);
         decision.records().forEach(committed::apply);
         assertThat(machine.table()).isEqualTo(committed);
         return decision.reply();

@@ -218,7 +218,7 @@ class KafkaConsumerMembershipTest {
     @Test
     void damagedGroupRejectsClientsUntilItIsDeleted() {
         HeartbeatResponse a = join("a");
-        log.apply(new CoordinatorRecord.GroupDamaged(G));
+        log.apply(GroupRecords.damaged(G));
         machine = load(); // from the records of a checkpoint
 
         assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isInstanceOf(ApiError.CoordinatorUnavailable.class);

@@ -2,6 +2,8 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
@@ -36,7 +38,7 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
      *
      * @param number a sequence number across all coordinators
      */
-    private record Write(long number, List<CoordinatorRecord> records) {}
+    private record Write(long number, List<KeyedRecord<StoredGroupRecord>> records) {}
 
     private final Random random;
     private final InjectedBug bug;
@@ -45,7 +47,7 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
     /** The writes, by the value of their entry in the simulated log. */
     private final Map<Long, Write> writes = new HashMap<>();
     /** The records that were current at each snapshot, by snapshot index. */
-    private final Map<Long, List<CoordinatorRecord>> checkpoints = new HashMap<>();
+    private final Map<Long, List<KeyedRecord<StoredGroupRecord>>> checkpoints = new HashMap<>();
 
     private long writeCount;
     private long committedIndex;
@@ -97,7 +99,7 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
                 .ifPresent(leader -> brokers.send(entryBroker, leader, broker -> broker.handle(command, replyTo))));
     }
 
-    private static GroupTable tableOf(List<CoordinatorRecord> records) {
+    private static GroupTable tableOf(List<KeyedRecord<StoredGroupRecord>> records) {
         GroupTable table = new GroupTable();
         records.forEach(table::apply);
         return table;

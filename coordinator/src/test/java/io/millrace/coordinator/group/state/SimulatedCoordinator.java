@@ -2,8 +2,10 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.security.Authorizer;
 import java.util.ArrayDeque;
@@ -24,7 +26,7 @@ final class SimulatedCoordinator {
      *
      * @param respond run when these and all earlier records are committed
      */
-    record PendingDecision(List<CoordinatorRecord> records, Runnable respond) {}
+    record PendingDecision(List<KeyedRecord<StoredGroupRecord>> records, Runnable respond) {}
 
     /** The time after which a deposed coordinator has noticed it, with the default Raft settings. */
     static final int DEPOSED_MILLIS_MAX = 4_500;
@@ -72,11 +74,11 @@ final class SimulatedCoordinator {
         decide(machine.handle(withBug(command), clock.getAsLong()), replyTo);
     }
 
-    private void record(StateChange<CoordinatorRecord, GroupReply> change) {
+    private void record(StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> change) {
         decide(new Decision<>(change, GroupMessages.DONE, Optional.empty()), reply -> {});
     }
 
-    private void decide(Decision<CoordinatorRecord, GroupReply> decision, Consumer<GroupReply> replyTo) {
+    private void decide(Decision<KeyedRecord<StoredGroupRecord>, GroupReply> decision, Consumer<GroupReply> replyTo) {
         boolean isHeld = decision.deferral().isPresent() && decision.reply().hasClassic();
         if (isHeld) {
             held.put(decision.deferral().get().waitKey(), replyTo);

@@ -2,7 +2,10 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.GroupState;
@@ -496,31 +499,32 @@ final class SimulatedMembers {
     // Invariant checks.
 
     /** Checks a committed record. Must be called once for each record, in log order. */
-    void committed(CoordinatorRecord record) {
-        if (record instanceof CoordinatorRecord.MemberTombstone removed) {
-            loggedMember(removed.memberId()).ifPresent(member -> removedEpochs.put(removed.memberId(), member.epoch()));
+    void committed(KeyedRecord<StoredGroupRecord> record) {
+        if (record.value().hasMemberTombstone()) {
+            String id = record.value().getMemberTombstone();
+            loggedMember(id).ifPresent(member -> removedEpochs.put(id, member.epoch()));
         }
         logged.apply(record);
-        if (record instanceof CoordinatorRecord.OffsetRecord offsetRecord) {
-            String committer = offsetRecord.committed().metadata();
+        if (record.value().hasOffset()) {
+            StoredOffset stored = record.value().getOffset();
+            PartitionKey partition = GroupMessages.partitionOf(stored);
+            String committer = stored.getMetadata();
             if (isClassicMember(committer)
-                    ? logged.group(GROUP).orElseThrow().owners().containsKey(offsetRecord.partition())
+                    ? logged.group(GROUP).orElseThrow().owners().containsKey(partition)
                     : loggedMember(committer)
-                            .filter(member -> member.heldSince().containsKey(offsetRecord.partition()))
+                            .filter(member -> member.heldSince().containsKey(partition))
                             .isEmpty()) {
-                throw new InvariantViolation(
-                        committer + " committed " + offsetRecord.partition() + " without holding it");
+                throw new InvariantViolation(committer + " committed " + partition + " without holding it");
             }
             commits++;
-            long offset = offsetRecord.committed().offset();
-            if (offset < committed.getOrDefault(offsetRecord.partition(), 0L)) {
+            long offset = stored.getOffset();
+            if (offset < committed.getOrDefault(partition, 0L)) {
+                throw new InvariantViolation("the committed offset of " + partition + " decreased to " + offset);
+            } else if (offset > processedOffsets.getOrDefault(partition, 0L)) {
                 throw new InvariantViolation(
-                        "the committed offset of " + offsetRecord.partition() + " decreased to " + offset);
-            } else if (offset > processedOffsets.getOrDefault(offsetRecord.partition(), 0L)) {
-                throw new InvariantViolation(
-                        offsetRecord.partition() + " is committed at " + offset + ", which no member has processed");
+                        partition + " is committed at " + offset + ", which no member has processed");
             }
-            committed.put(offsetRecord.partition(), offset);
+            committed.put(partition, offset);
         }
     }
 

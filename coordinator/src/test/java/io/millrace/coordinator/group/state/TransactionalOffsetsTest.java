@@ -114,7 +114,7 @@ class TransactionalOffsetsTest {
     void stableFetchWaitsForAWrite() {
         GroupStateMachine machine = load();
         assertThat(machine.handle(GroupFixtures.fetchOffsets(G, "", 0, true), 0).records())
-                .containsExactly(new CoordinatorRecord.Barrier(G));
+                .containsExactly(GroupRecords.barrier(G));
         assertThat(machine.table().records()).isEmpty();
     }
 
@@ -159,7 +159,7 @@ class TransactionalOffsetsTest {
     @Test
     void damagedGroupAcceptsMarkersAndLosesItsPendingOffsetsWhenDeleted() {
         add(1, 1, 5);
-        log.apply(new CoordinatorRecord.GroupDamaged(G));
+        log.apply(GroupRecords.damaged(G));
         end(2, 1, true);
         handle(GroupFixtures.delete(G));
         assertOffsets(true);
@@ -183,7 +183,8 @@ class TransactionalOffsetsTest {
         assertRejected(handle(stranger), ApiError.UnknownMember.class);
         assertRejected(addMillrace(commit("", 0, 5, false)), ApiError.GroupNotEmpty.class);
         assertRejected(
-                addMillrace(GroupFixtures.commit(G, "a", 1, positions(3, ""), false)), ApiError.PartitionNotOwned.class);
+                addMillrace(GroupFixtures.commit(G, "a", 1, positions(3, ""), false)),
+                ApiError.PartitionNotOwned.class);
         assertOffsets(true);
         assertThat(addMillrace(commit("a", 1, 5, false))).matches(GroupReply::hasOffsetsCommitted);
         assertThat(add(2, 1, 5)).matches(GroupReply::hasOffsetsCommitted);

@@ -14,11 +14,14 @@ import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.GroupCoordinator;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.coordinator.group.state.CoordinatorRecord;
 import io.millrace.coordinator.group.state.GroupFixtures;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupStateMachine;
+import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.simulation.RuntimeBug;
@@ -62,7 +65,7 @@ final class TransactionSimulation {
     final TransactionBug bug;
     final TransactionChecker checker = new TransactionChecker();
     final SimulatedCoordinator<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply> transactions;
-    final SimulatedCoordinator<GroupCommand, CoordinatorRecord, GroupReply> groups;
+    final SimulatedCoordinator<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> groups;
     final List<SimulatedPartition> partitions = new ArrayList<>();
     /** The latest process of each transactional id. */
     private final Map<String, SimulatedProducer> latest = new TreeMap<>();
@@ -95,8 +98,9 @@ final class TransactionSimulation {
                 inRuntime(inGroups ? bug : TransactionBug.NONE),
                 (effect, result) -> {},
                 record -> {
-                    if (record instanceof CoordinatorRecord.OffsetRecord offset) {
-                        checker.onOffsetCommitted(offset.partition(), offset.committed());
+                    if (record.value().hasOffset()) {
+                        StoredOffset offset = record.value().getOffset();
+                        checker.onOffsetCommitted(GroupMessages.partitionOf(offset), OffsetAndMetadata.of(offset));
                     }
                 });
     }
@@ -282,6 +286,8 @@ final class TransactionSimulation {
                         && record instanceof KeyedRecord<?> keyed
                         && keyed.equals(barrierRecord(keyed.key())),
                 record -> bug == TransactionBug.FORGETS_PENDING_OFFSETS_IN_CHECKPOINTS
-                        && record instanceof CoordinatorRecord.PendingOffset);
+                        && record instanceof KeyedRecord<?> keyed
+                        && keyed.value() instanceof StoredGroupRecord stored
+                        && stored.hasPendingOffset());
     }
 }
