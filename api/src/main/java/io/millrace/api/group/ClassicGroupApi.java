@@ -1,6 +1,7 @@
 package io.millrace.api.group;
 
 import static io.millrace.api.group.GroupRequestValidator.check;
+import static io.millrace.api.group.GroupRequestValidator.checkEntries;
 import static io.millrace.api.group.GroupRequestValidator.checkGroup;
 import static io.millrace.api.group.GroupRequestValidator.checkGroupOrEmpty;
 import static io.millrace.api.group.GroupRequestValidator.checkOptional;
@@ -178,15 +179,11 @@ public final class ClassicGroupApi {
                 ClassicMember member = join.getMember();
                 validate(ClassicMessages.identity(member.getId(), member.getInstanceId()));
                 checkOptional("protocol_type", join.getProtocolType());
-                check(
-                        member.getProtocolsList().size() <= PROTOCOLS_MAX,
-                        "protocols",
-                        "must have at most " + PROTOCOLS_MAX + " entries");
+                checkEntries("protocols", member.getProtocolsCount(), PROTOCOLS_MAX);
                 member.getProtocolsList().forEach(protocol -> checkOptional("protocols.name", protocol.getName()));
-                if (member.getSessionTimeoutMillis()
-                                < settings.classicSessionTimeoutMin().toMillis()
-                        || member.getSessionTimeoutMillis()
-                                > settings.classicSessionTimeoutMax().toMillis()) {
+                long sessionMillis = member.getSessionTimeoutMillis();
+                if (sessionMillis < settings.classicSessionTimeoutMin().toMillis()
+                        || sessionMillis > settings.classicSessionTimeoutMax().toMillis()) {
                     return ClassicError.INVALID_SESSION_TIMEOUT;
                 }
                 check(member.getRebalanceTimeoutMillis() > 0, "rebalance_timeout_millis", "must be positive");
@@ -200,10 +197,7 @@ public final class ClassicGroupApi {
                 validate(sync.getSender());
                 checkOptional("protocol_type", sync.getProtocolType());
                 checkOptional("protocol_name", sync.getProtocol());
-                check(
-                        sync.getAssignmentsMap().size() <= MEMBERS_MAX,
-                        "assignments",
-                        "must have at most " + MEMBERS_MAX + " entries");
+                checkEntries("assignments", sync.getAssignmentsCount(), MEMBERS_MAX);
                 sync.getAssignmentsMap().keySet().forEach(id -> checkOptional("assignments.member_id", id));
                 checkBytes(
                         "the group's assignment",
@@ -215,10 +209,7 @@ public final class ClassicGroupApi {
             case HEARTBEAT -> validate(command.getHeartbeat().getSender());
             case LEAVE -> {
                 ClassicCommand.Leave leave = command.getLeave();
-                check(
-                        leave.getMembersList().size() <= MEMBERS_MAX,
-                        "members",
-                        "must have at most " + MEMBERS_MAX + " entries");
+                checkEntries("members", leave.getMembersCount(), MEMBERS_MAX);
                 leave.getMembersList().forEach(ClassicGroupApi::validate);
             }
             case TYPE_NOT_SET -> throw new IllegalArgumentException("the command has no type");
@@ -240,20 +231,17 @@ public final class ClassicGroupApi {
     /** Returns the groups that this broker coordinates. DESCRIBE on the cluster shows all of them, as in Kafka. */
     public CompletionStage<List<GroupOverview>> listLocal(RequestContext context) {
         boolean seesAll = access.allows(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return groups.list(leaders::isLedHere, timeouts.timeoutMillis(context))
-                .thenApply(coordinators -> coordinators.stream()
-                        .flatMap(coordinator -> coordinator.groups().stream())
-                        .filter(group ->
-                                seesAll || access.allows(context, Operation.DESCRIBE, Resource.group(group.getGroup())))
-                        .map(ClassicGroupApi::overview)
-                        .toList());
+        return groups.list(leaders::isLedHere, timeouts.timeoutMillis(context)).thenApply(all -> all.stream()
+                .map(ClassicGroupApi::overview)
+                .filter(it -> seesAll || access.allows(context, Operation.DESCRIBE, Resource.group(it.group())))
+                .toList());
     }
 
     private static GroupOverview overview(GroupReply.Summary group) {
         return new GroupOverview(
-                group.getGroup(),
+                group.getSummary().getGroup(),
                 group.hasClassic() ? group.getClassic().getProtocolType() : ConsumerProtocol.PROTOCOL_TYPE,
-                AssignmentState.of(group.getState()),
+                AssignmentState.of(group.getSummary().getState()),
                 group.hasClassic() ? Optional.of(group.getClassic().getPhase()) : Optional.empty());
     }
 

@@ -26,6 +26,7 @@ import io.millrace.protocol.v1.GroupState;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -272,7 +273,7 @@ public final class ConsumerGroupApi {
     }
 
     private static MemberState stateOf(String id, Member member, GroupReply.Described group) {
-        boolean classic = group.getClassicMemberIdsList().contains(id);
+        boolean classic = Collections.binarySearch(group.getClassicMemberIdsList(), id) >= 0;
         return new MemberState(
                 id,
                 Math.toIntExact(member.epoch()),

@@ -19,6 +19,7 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.group.Stages;
 import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.runtime.CommonMessages;
@@ -41,6 +42,7 @@ import io.millrace.protocol.v1.DescribeGroupRequest;
 import io.millrace.protocol.v1.DescribeGroupResponse;
 import io.millrace.protocol.v1.FetchOffsetsRequest;
 import io.millrace.protocol.v1.FetchOffsetsResponse;
+import io.millrace.protocol.v1.GroupSummary;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.LeaveGroupRequest;
@@ -54,6 +56,7 @@ import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.protocol.v1.Transaction;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -184,7 +187,7 @@ public final class GroupApi {
                             ? CompletableFuture.completedFuture(ValidatedOffset.rejected(denial))
                             : validate(commit, seen, Math.min(OFFSET_LOOKUP_TIMEOUT_MILLIS, timeout / 2)));
         }
-        return all(checks).thenCompose(offsets -> commit(request, offsets, timeout, context));
+        return Stages.all(checks).thenCompose(offsets -> commit(request, offsets, timeout, context));
     }
 
     private static TransactionalCommits.Claim claimOf(Transaction transaction) {
@@ -397,21 +400,16 @@ public final class GroupApi {
 
     // Administration.
 
+    /** Returns the groups that the caller may describe, in the order of their names. */
     public CompletionStage<ListGroupsResponse> listGroups(ListGroupsRequest request, RequestContext context) {
-        return list(context).thenApply(GroupConversions::list);
-    }
-
-    /** Returns the groups that the caller may describe, by coordinator. */
-    public CompletionStage<List<GroupCoordinatorClient.CoordinatorGroups>> list(RequestContext context) {
         topics.metadata(); // throws if this broker is not ready
-        return groups.list(timeout(context)).thenApply(coordinators -> coordinators.stream()
-                .map(coordinator -> new GroupCoordinatorClient.CoordinatorGroups(
-                        coordinator.partition(),
-                        coordinator.groups().stream()
-                                .filter(group ->
-                                        access.allows(context, Operation.DESCRIBE, Resource.group(group.getGroup())))
-                                .toList()))
-                .toList());
+        return groups.list(partition -> true, timeout(context)).thenApply(all -> ListGroupsResponse.newBuilder()
+                .addAllGroups(all.stream()
+                        .map(GroupReply.Summary::getSummary)
+                        .filter(group -> access.allows(context, Operation.DESCRIBE, Resource.group(group.getGroup())))
+                        .sorted(Comparator.comparing(GroupSummary::getGroup))
+                        .toList())
+                .build());
     }
 
     public CompletionStage<DescribeGroupResponse> describeGroup(DescribeGroupRequest request, RequestContext context) {
@@ -474,17 +472,6 @@ public final class GroupApi {
         return metadata.topic(name)
                 .filter(topic -> !TopicName.isInternal(name) && (id == 0 || id == topic.id()))
                 .orElseThrow(() -> new ApiError.UnknownTopic(name).asException());
-    }
-
-    private static <T> CompletionStage<List<T>> all(List<CompletionStage<T>> stages) {
-        CompletionStage<List<T>> all = CompletableFuture.completedFuture(new ArrayList<>());
-        for (CompletionStage<T> stage : stages) {
-            all = all.thenCombine(stage, (list, one) -> {
-                list.add(one);
-                return list;
-            });
-        }
-        return all;
     }
 
     private long timeout(RequestContext context) {

@@ -2,6 +2,7 @@ package io.millrace.api.group;
 
 import io.millrace.api.request.RequestContext;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredMember;
 import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.state.GroupMessages;
@@ -11,14 +12,8 @@ import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.CommittedOffset;
 import io.millrace.protocol.v1.DescribeGroupResponse;
 import io.millrace.protocol.v1.GroupMember;
-import io.millrace.protocol.v1.GroupPartition;
-import io.millrace.protocol.v1.GroupSummary;
-import io.millrace.protocol.v1.ListGroupsResponse;
 import io.millrace.protocol.v1.OffsetReset;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
@@ -57,23 +52,6 @@ final class GroupConversions {
                 .build();
     }
 
-    static ListGroupsResponse list(List<GroupCoordinatorClient.CoordinatorGroups> coordinators) {
-        List<GroupSummary> groups = new ArrayList<>();
-        for (GroupCoordinatorClient.CoordinatorGroups coordinator : coordinators) {
-            for (GroupReply.Summary group : coordinator.groups()) {
-                groups.add(GroupSummary.newBuilder()
-                        .setGroup(group.getGroup())
-                        .setState(group.getState())
-                        .setMembers(group.getMembers())
-                        .setProtocol(group.getProtocol())
-                        .setCoordinatorPartition(coordinator.partition())
-                        .build());
-            }
-        }
-        groups.sort(Comparator.comparing(GroupSummary::getGroup));
-        return ListGroupsResponse.newBuilder().addAllGroups(groups).build();
-    }
-
     static DescribeGroupResponse description(GroupCoordinatorClient.Description description, int coordinatorPartition) {
         GroupReply.Described group = description.group();
         DescribeGroupResponse.Builder builder = DescribeGroupResponse.newBuilder()
@@ -83,43 +61,27 @@ final class GroupConversions {
                 .setProtocol(group.getProtocol())
                 .setAssignor(group.getAssignor())
                 .setCoordinatorPartition(coordinatorPartition);
-        Member.byId(group.getMembersList())
-                .forEach((id, member) -> builder.addMembers(member(id, member, group.getTopicNamesMap())));
-        description.partitions().forEach(partition -> builder.addPartitions(partition(partition)));
-        return builder.build();
+        group.getMembersList().forEach(member -> builder.addMembers(member(member, group.getTopicNamesMap())));
+        return builder.addAllPartitions(description.partitions()).build();
     }
 
-    private static GroupMember member(String id, Member member, Map<Long, String> names) {
-        MemberSettings membership = member.settings();
+    private static GroupMember member(StoredMember stored, Map<Long, String> names) {
+        Member member = Member.of(stored);
         return GroupMember.newBuilder()
-                .setMemberId(id)
+                .setMemberId(stored.getMemberId())
                 .setMemberEpoch(member.epoch())
                 .setSubscription(io.millrace.protocol.v1.MemberSubscription.newBuilder()
-                        .addAllTopics(membership.topics())
-                        .setPattern(membership.pattern())
-                        .setInstanceId(membership.instanceId())
-                        .setRack(membership.rack())
-                        .setAssignor(membership.assignor())
-                        .setSessionTimeoutMillis((int) membership.sessionTimeoutMillis())
-                        .setRebalanceTimeoutMillis((int) membership.rebalanceTimeoutMillis()))
+                        .addAllTopics(stored.getTopicsList())
+                        .setPattern(stored.getPattern())
+                        .setInstanceId(stored.getInstanceId())
+                        .setRack(stored.getRack())
+                        .setAssignor(stored.getAssignor())
+                        .setSessionTimeoutMillis((int) stored.getSessionTimeoutMillis())
+                        .setRebalanceTimeoutMillis((int) stored.getRebalanceTimeoutMillis()))
                 .addAllAssignment(GroupMessages.byTopic(member.ownedSince().keySet(), names))
                 .addAllRevoking(GroupMessages.byTopic(member.revokingSince().keySet(), names))
                 .setTemporarilyLeft(member.temporarilyLeft())
                 .build();
-    }
-
-    private static GroupPartition partition(GroupCoordinatorClient.ConsumedPartition partition) {
-        GroupPartition.Builder builder = GroupPartition.newBuilder()
-                .setTopic(partition.topic())
-                .setTopicId(partition.partition().topicId())
-                .setPartition(partition.partition().partition());
-        partition.owner().ifPresent(builder::setMemberId);
-        partition.committed().ifPresent(committed -> builder.setCommittedOffset(committed.offset())
-                .setMetadata(committed.metadata()));
-        partition.range().ifPresent(range -> builder.setEarliestOffset(range.earliest())
-                .setLatestOffset(range.latest()));
-        partition.lag().ifPresent(builder::setLag);
-        return builder.build();
     }
 
     static OffsetReset reset(GroupCoordinatorClient.Reset reset) {

@@ -1,6 +1,6 @@
 package io.millrace.api.group;
 
-import static io.millrace.api.group.GroupRequestValidator.check;
+import static io.millrace.api.group.GroupRequestValidator.checkEntries;
 import static io.millrace.api.group.GroupRequestValidator.checkGroup;
 import static io.millrace.api.group.GroupRequestValidator.checkGroupOrEmpty;
 import static io.millrace.api.group.GroupRequestValidator.checkOptional;
@@ -303,7 +303,7 @@ public final class GroupOffsetsApi {
     }
 
     private Resolved resolve(List<PartitionRef> partitions, Operation operation, RequestContext context) {
-        check(partitions.size() <= PARTITIONS_MAX, "partitions", "must have at most " + PARTITIONS_MAX + " entries");
+        checkEntries("partitions", partitions.size(), PARTITIONS_MAX);
         ClusterMetadata metadata = topics.metadata();
 
         Function<PartitionRef, String> nameOf =

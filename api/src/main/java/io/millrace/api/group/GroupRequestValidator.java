@@ -105,6 +105,10 @@ public final class GroupRequestValidator {
         check(name.chars().noneMatch(Character::isISOControl), field, "must not contain control characters");
     }
 
+    static void checkEntries(String field, int count, int max) {
+        check(count <= max, field, "must have at most " + max + " entries");
+    }
+
     static void checkSize(int bytes) {
         if (bytes > REQUEST_BYTES_MAX) {
             throw new ApiError.MessageTooLarge("the request", bytes, REQUEST_BYTES_MAX).asException();

@@ -37,7 +37,6 @@ import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.state.Member;
-import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
@@ -53,6 +52,7 @@ import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ListGroupsRequest;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -205,16 +205,14 @@ public final class InspectionApi {
     }
 
     public CompletionStage<GroupList> groups(RequestContext context) {
-        return groups.list(context.withTimeoutMillis(TIMEOUT.toMillis()))
-                .thenApply(coordinators -> new GroupList(coordinators.stream()
-                        .flatMap(coordinator -> coordinator.groups().stream()
-                                .map(group -> new GroupSummary(
-                                        group.getGroup(),
-                                        ClassicGroupApi.AssignmentState.of(group.getState()),
-                                        group.getProtocol(),
-                                        group.getMembers(),
-                                        coordinator.partition())))
-                        .sorted(Comparator.comparing(GroupSummary::group))
+        return groups.listGroups(ListGroupsRequest.getDefaultInstance(), context.withTimeoutMillis(TIMEOUT.toMillis()))
+                .thenApply(listed -> new GroupList(listed.getGroupsList().stream()
+                        .map(group -> new GroupSummary(
+                                group.getGroup(),
+                                ClassicGroupApi.AssignmentState.of(group.getState()),
+                                group.getProtocol(),
+                                group.getMembers(),
+                                group.getCoordinatorPartition()))
                         .toList()));
     }
 
@@ -237,14 +235,14 @@ public final class InspectionApi {
                         member.temporarilyLeft())));
         List<GroupPartition> partitions = description.partitions().stream()
                 .map(partition -> new GroupPartition(
-                        partition.topic(),
-                        partition.partition().partition(),
-                        partition.owner(),
-                        partition.committed().map(OffsetAndMetadata::offset),
-                        partition.committed().map(OffsetAndMetadata::metadata),
-                        partition.range().map(GroupCoordinatorClient.OffsetRange::earliest),
-                        partition.range().map(GroupCoordinatorClient.OffsetRange::latest),
-                        partition.lag()))
+                        partition.getTopic(),
+                        partition.getPartition(),
+                        Optional.of(partition.getMemberId()).filter(it -> partition.hasMemberId()),
+                        Optional.of(partition.getCommittedOffset()).filter(it -> partition.hasCommittedOffset()),
+                        Optional.of(partition.getMetadata()).filter(it -> partition.hasCommittedOffset()),
+                        Optional.of(partition.getEarliestOffset()).filter(it -> partition.hasEarliestOffset()),
+                        Optional.of(partition.getLatestOffset()).filter(it -> partition.hasLatestOffset()),
+                        Optional.of(partition.getLag()).filter(it -> partition.hasLag())))
                 .toList();
         return new GroupPage(
                 group.getGroup(),

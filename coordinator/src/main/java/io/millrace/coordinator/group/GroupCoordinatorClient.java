@@ -5,6 +5,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredMarker;
+import io.millrace.coordinator.format.StoredMember;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupStateMachine;
@@ -26,6 +27,7 @@ import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.GroupPartition;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -33,14 +35,15 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /** A client that routes requests to the group coordinators on any broker. Thread-safe. */
 public final class GroupCoordinatorClient {
@@ -85,9 +88,6 @@ public final class GroupCoordinatorClient {
     /** A transaction that has pending offsets in a group. */
     public record PendingTransaction(String group, long producerId, long transactionNumber) {}
 
-    /** The groups of one coordinator. */
-    public record CoordinatorGroups(int partition, List<GroupReply.Summary> groups) {}
-
     /** Sends a command to the group's coordinator. Returns the response, or fails with an {@link ApiException}. */
     public CompletionStage<GroupReply> ask(GroupCommand command, long timeoutMillis) {
         return ask(command, 0, timeoutMillis);
@@ -99,17 +99,15 @@ public final class GroupCoordinatorClient {
      * @param maxWaitMillis the maximum delay
      */
     public CompletionStage<GroupReply> ask(GroupCommand command, long maxWaitMillis, long timeoutMillis) {
-        String group = GroupMessages.groupOf(command);
         long deadline = gateway.nowMillis() + timeoutMillis;
         return topic(command, timeoutMillis)
-                .thenCompose(existing -> existing.isPresent()
-                        ? send(
-                                existing.get(),
-                                CoordinatorClient.partitionOf(group, existing.get()),
-                                command,
-                                maxWaitMillis,
-                                deadline)
-                        : CompletableFuture.completedFuture(replyWithoutGroups(command)))
+                .thenCompose(existing -> {
+                    if (existing.isEmpty()) {
+                        return CompletableFuture.completedFuture(replyWithoutGroups(command));
+                    }
+                    int partition = CoordinatorClient.partitionOf(GroupMessages.groupOf(command), existing.get());
+                    return send(existing.get(), partition, command, maxWaitMillis, deadline);
+                })
                 .thenApply(GroupCoordinatorClient::accepted);
     }
 
@@ -154,37 +152,21 @@ public final class GroupCoordinatorClient {
                 deadlineMillis);
     }
 
-    public CompletionStage<List<CoordinatorGroups>> list(long timeoutMillis) {
-        return list(partition -> true, timeoutMillis);
-    }
-
     /**
      * Lists the groups of some coordinators.
      *
      * @param selected selects the partitions of {@code __groups} to query
      */
-    public CompletionStage<List<CoordinatorGroups>> list(Predicate<PartitionKey> selected, long timeoutMillis) {
-        CompletionStage<List<CoordinatorGroups>> all = CompletableFuture.completedFuture(new ArrayList<>());
-        TopicMetadata topic = coordinators.topic().orElse(null);
-        if (topic == null) {
-            return all;
-        }
+    public CompletionStage<List<GroupReply.Summary>> list(Predicate<PartitionKey> selected, long timeoutMillis) {
         long deadline = gateway.nowMillis() + timeoutMillis;
-        Map<Integer, CompletionStage<GroupReply>> requests = new TreeMap<>();
-        for (int i = 0; i < topic.partitionCount(); i++) {
-            if (selected.test(new PartitionKey(topic.id(), i))) {
-                requests.put(i, send(topic, i, LIST_GROUPS, 0, deadline));
-            }
-        }
-        for (Map.Entry<Integer, CompletionStage<GroupReply>> each : requests.entrySet()) {
-            int partition = each.getKey();
-            all = all.thenCombine(each.getValue(), (list, reply) -> {
-                list.add(new CoordinatorGroups(
-                        partition, accepted(reply).getListed().getGroupsList()));
-                return list;
-            });
-        }
-        return all;
+        return collect(selected, (topic, partition) -> send(topic, partition, LIST_GROUPS, 0, deadline)
+                .thenApply(reply -> {
+                    GroupReply.Listed.Builder listed = accepted(reply).getListed().toBuilder();
+                    for (GroupReply.Summary.Builder group : listed.getGroupsBuilderList()) {
+                        group.getSummaryBuilder().setCoordinatorPartition(partition);
+                    }
+                    return listed.build().getGroupsList();
+                }));
     }
 
     /**
@@ -194,23 +176,22 @@ public final class GroupCoordinatorClient {
      */
     public CompletionStage<List<PendingTransaction>> pendingTransactions(
             Predicate<PartitionKey> selected, long deadlineMillis) {
-        CompletionStage<List<PendingTransaction>> all = CompletableFuture.completedFuture(new ArrayList<>());
-        TopicMetadata topic = coordinators.topic().orElse(null);
-        for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
-            if (selected.test(new PartitionKey(topic.id(), i))) {
-                var listed = send(topic, i, LIST_PENDING, 0, deadlineMillis)
-                        .thenApply(reply -> accepted(reply).getPendingListed().getTransactionsList().stream()
-                                .map(it -> new PendingTransaction(
-                                        it.getGroup(), it.getProducerId(), it.getTransactionNumber()))
-                                .toList())
-                        .exceptionally(thrown -> List.of());
-                all = all.thenCombine(listed, (list, more) -> {
-                    list.addAll(more);
-                    return list;
-                });
-            }
-        }
-        return all;
+        return collect(selected, (topic, partition) -> send(topic, partition, LIST_PENDING, 0, deadlineMillis)
+                .thenApply(reply -> accepted(reply).getPendingListed().getTransactionsList().stream()
+                        .map(it -> new PendingTransaction(it.getGroup(), it.getProducerId(), it.getTransactionNumber()))
+                        .toList())
+                .exceptionally(thrown -> List.of()));
+    }
+
+    /** Queries the selected coordinators in parallel, and concatenates their results. */
+    private <T> CompletionStage<List<T>> collect(
+            Predicate<PartitionKey> selected, BiFunction<TopicMetadata, Integer, CompletionStage<List<T>>> query) {
+        List<CompletionStage<List<T>>> results = new ArrayList<>();
+        coordinators.topic().ifPresent(topic -> IntStream.range(0, topic.partitionCount())
+                .filter(partition -> selected.test(new PartitionKey(topic.id(), partition)))
+                .forEach(partition -> results.add(query.apply(topic, partition))));
+        return Stages.all(results)
+                .thenApply(lists -> lists.stream().flatMap(List::stream).toList());
     }
 
     /** Returns the group's partition of {@code __groups}, and creates the topic first if necessary. */
@@ -286,31 +267,19 @@ public final class GroupCoordinatorClient {
 
     // Descriptions with log end offsets.
 
-    /**
-     * A partition that a group owns or has committed an offset for.
-     *
-     * @param owner the owning member, or empty if there is none
-     * @param range the readable offsets, or empty if the leader did not respond
-     */
-    public record ConsumedPartition(
-            PartitionKey partition,
-            String topic,
-            Optional<String> owner,
-            Optional<OffsetAndMetadata> committed,
-            Optional<OffsetRange> range) {
-        /**
-         * Returns the number of readable records after the committed offset, or empty if the offset or the range is
-         * unknown.
-         */
-        public Optional<Long> lag() {
-            return range.flatMap(known ->
-                    committed.map(from -> Math.max(0, known.latest() - Math.max(from.offset(), known.earliest()))));
+    /** The readable offsets of a partition. */
+    record OffsetRange(long earliest, long latest) {
+        /** Sets the range and, if there is a committed offset, the number of readable records after it. */
+        void addTo(GroupPartition.Builder partition) {
+            partition.setEarliestOffset(earliest).setLatestOffset(latest);
+            if (partition.hasCommittedOffset()) {
+                partition.setLag(Math.max(0, latest - Math.max(partition.getCommittedOffset(), earliest)));
+            }
         }
     }
 
-    public record OffsetRange(long earliest, long latest) {}
-
-    public record Description(GroupReply.Described group, List<ConsumedPartition> partitions) {}
+    /** @param partitions those that the group owns or has an offset for; without a range if the leader is silent */
+    public record Description(GroupReply.Described group, List<GroupPartition> partitions) {}
 
     /** Describes a group, including its lag. */
     public CompletionStage<Description> describe(String group, long timeoutMillis, long lookupTimeoutMillis) {
@@ -345,34 +314,34 @@ public final class GroupCoordinatorClient {
 
     private static CompletionStage<Description> withRanges(
             GroupReply.Described group, Function<PartitionTarget, CompletionStage<Optional<OffsetRange>>> ranges) {
-        Map<PartitionKey, OffsetAndMetadata> committed = new TreeMap<>();
-        group.getOffsetsList()
-                .forEach(offset -> committed.put(GroupMessages.partitionOf(offset), OffsetAndMetadata.of(offset)));
-        Map<PartitionKey, String> owners = new TreeMap<>();
-        Member.byId(group.getMembersList()).forEach((id, member) -> {
-            member.revoking().forEach(held -> owners.put(held.partition(), id));
-            member.owned().forEach(held -> owners.put(held.partition(), id));
-        });
-        TreeSet<PartitionKey> all = new TreeSet<>(committed.keySet());
-        all.addAll(owners.keySet());
-        CompletionStage<List<ConsumedPartition>> partitions = CompletableFuture.completedFuture(new ArrayList<>());
-        for (PartitionKey key : all) {
-            String topic = group.getTopicNamesMap().getOrDefault(key.topicId(), "");
-            PartitionTarget target = new PartitionTarget(topic, key.topicId(), key.partition());
-            partitions = partitions.thenCombine(ranges.apply(target), (list, known) -> {
-                list.add(new ConsumedPartition(
-                        key,
-                        topic,
-                        Optional.ofNullable(owners.get(key)),
-                        Optional.ofNullable(committed.get(key)),
-                        known));
-                return list;
-            });
+        Map<PartitionKey, GroupPartition.Builder> byKey = new TreeMap<>();
+        Function<PartitionKey, GroupPartition.Builder> entry =
+                key -> byKey.computeIfAbsent(key, first -> GroupPartition.newBuilder());
+        group.getOffsetsList().forEach(offset -> entry.apply(GroupMessages.partitionOf(offset))
+                .setCommittedOffset(offset.getOffset())
+                .setMetadata(offset.getMetadata()));
+        for (StoredMember member : group.getMembersList()) {
+            for (PartitionKey key : Member.of(member).heldSince().keySet()) {
+                entry.apply(key).setMemberId(member.getMemberId());
+            }
         }
-        return partitions.thenApply(list -> {
-            list.sort(Comparator.comparing(ConsumedPartition::topic).thenComparing(ConsumedPartition::partition));
+        List<CompletionStage<GroupPartition>> partitions = new ArrayList<>();
+        byKey.forEach((key, partition) -> {
+            PartitionTarget target = targetOf(key, group);
+            partition.setTopic(target.topic()).setTopicId(key.topicId()).setPartition(key.partition());
+            partitions.add(ranges.apply(target).thenApply(range -> {
+                range.ifPresent(known -> known.addTo(partition));
+                return partition.build();
+            }));
+        });
+        return Stages.all(partitions).thenApply(list -> {
+            list.sort(Comparator.comparing(GroupPartition::getTopic));
             return new Description(group, list);
         });
+    }
+
+    private static PartitionTarget targetOf(PartitionKey key, GroupReply.Described group) {
+        return new PartitionTarget(group.getTopicNamesOrDefault(key.topicId(), ""), key.topicId(), key.partition());
     }
 
     CompletionStage<PartitionReply.Offsets> offsets(
@@ -416,20 +385,23 @@ public final class GroupCoordinatorClient {
         long deadline = gateway.nowMillis() + timeoutMillis;
         return ask(GroupCommand.newBuilder().setDescribe(group).build(), timeoutMillis)
                 .thenApply(GroupReply::getDescribed)
-                .handle((described, thrown) -> {
-                    if (thrown == null) {
-                        return Optional.of(described);
-                    } else if (ApiException.unwrap(thrown) instanceof ApiException known
+                .exceptionally(thrown -> {
+                    if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof ApiError.UnknownGroup) {
-                        return Optional.<GroupReply.Described>empty();
+                        return GroupReply.Described.getDefaultInstance();
                     }
                     throw new CompletionException(ApiException.unwrap(thrown));
                 })
                 .thenCompose(described -> {
-                    described.filter(known -> known.getMembersCount() > 0).ifPresent(known -> {
-                        throw new ApiError.GroupNotEmpty(group, known.getMembersCount()).asException();
-                    });
-                    return planReset(described, chosen, to, deadline - gateway.nowMillis());
+                    if (described.getMembersCount() > 0) {
+                        throw new ApiError.GroupNotEmpty(group, described.getMembersCount()).asException();
+                    }
+                    Map<PartitionKey, Long> before = new TreeMap<>();
+                    described.getOffsetsList().forEach(it -> before.put(GroupMessages.partitionOf(it), it.getOffset()));
+                    List<PartitionTarget> committed = before.keySet().stream()
+                            .map(key -> targetOf(key, described))
+                            .toList();
+                    return planReset(chosen.apply(committed), before, to, deadline - gateway.nowMillis());
                 })
                 .thenCompose(plan -> dryRun || plan.isEmpty()
                         ? CompletableFuture.completedFuture(plan)
@@ -438,36 +410,14 @@ public final class GroupCoordinatorClient {
                                 .thenApply(done -> requireAllCommitted(done, plan)));
     }
 
-    private CompletionStage<List<Reset>> planReset(
-            Optional<GroupReply.Described> group,
-            Function<List<PartitionTarget>, List<PartitionTarget>> chosen,
-            ResetTarget to,
-            long timeoutMillis) {
-        Map<PartitionKey, Long> before = new TreeMap<>();
-        List<PartitionTarget> committedPartitions = new ArrayList<>();
-        group.ifPresent(known -> known.getOffsetsList().forEach(offset -> {
-            PartitionKey key = GroupMessages.partitionOf(offset);
-            before.put(key, offset.getOffset());
-            committedPartitions.add(new PartitionTarget(
-                    known.getTopicNamesMap().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
-        }));
-        return planReset(chosen.apply(committedPartitions), before, to, timeoutMillis);
-    }
-
     /** Looks up the new offset of each partition. */
     public CompletionStage<List<Reset>> planReset(
             List<PartitionTarget> targets, Map<PartitionKey, Long> before, ResetTarget to, long timeoutMillis) {
-        CompletionStage<List<Reset>> plan = CompletableFuture.completedFuture(new ArrayList<>());
-        for (PartitionTarget target : targets) {
-            plan = plan.thenCombine(offsets(target, to.timestampMillis(), timeoutMillis), (list, offsets) -> {
-                list.add(new Reset(
-                        target,
-                        Optional.ofNullable(before.get(target.key())),
-                        to.selector().apply(offsets)));
-                return list;
-            });
-        }
-        return plan;
+        return Stages.all(targets.stream()
+                .map(target -> offsets(target, to.timestampMillis(), timeoutMillis)
+                        .thenApply(to.selector())
+                        .thenApply(after -> new Reset(target, Optional.ofNullable(before.get(target.key())), after)))
+                .toList());
     }
 
     private static GroupCommand commitOf(String group, List<Reset> plan) {

@@ -1,6 +1,7 @@
 package io.millrace.coordinator.group;
 
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.GroupPartition;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -42,7 +43,7 @@ public final class GroupLagCache {
         /** Returns the groups that this broker coordinates. */
         CompletionStage<List<String>> groups();
 
-        CompletionStage<List<GroupCoordinatorClient.ConsumedPartition>> partitions(String group);
+        CompletionStage<List<GroupPartition>> partitions(String group);
     }
 
     private final Supplier<Source> sources;
@@ -78,14 +79,13 @@ public final class GroupLagCache {
             implements Source {
         @Override
         public CompletionStage<List<String>> groups() {
-            return all.list(isLedHere, TIMEOUT_MILLIS).thenApply(coordinators -> coordinators.stream()
-                    .flatMap(one -> one.groups().stream())
-                    .map(summary -> summary.getGroup())
+            return all.list(isLedHere, TIMEOUT_MILLIS).thenApply(groups -> groups.stream()
+                    .map(group -> group.getSummary().getGroup())
                     .toList());
         }
 
         @Override
-        public CompletionStage<List<GroupCoordinatorClient.ConsumedPartition>> partitions(String group) {
+        public CompletionStage<List<GroupPartition>> partitions(String group) {
             return all.describe(group, TIMEOUT_MILLIS, TIMEOUT_MILLIS, ranges)
                     .thenApply(GroupCoordinatorClient.Description::partitions);
         }
@@ -140,14 +140,14 @@ public final class GroupLagCache {
         return all;
     }
 
-    private static void add(
-            String group, List<GroupCoordinatorClient.ConsumedPartition> partitions, Map<GroupTopic, Long> found) {
-        for (GroupCoordinatorClient.ConsumedPartition partition : partitions) {
-            partition.lag().ifPresent(lag -> found.merge(new GroupTopic(group, partition.topic()), lag, Long::sum));
+    private static void add(String group, List<GroupPartition> partitions, Map<GroupTopic, Long> found) {
+        for (GroupPartition partition : partitions) {
+            if (partition.hasLag()) {
+                found.merge(new GroupTopic(group, partition.getTopic()), partition.getLag(), Long::sum);
+            }
         }
         partitions.stream()
-                .filter(partition ->
-                        partition.committed().isPresent() && partition.range().isEmpty())
-                .forEach(unknown -> found.remove(new GroupTopic(group, unknown.topic())));
+                .filter(partition -> partition.hasCommittedOffset() && !partition.hasLag())
+                .forEach(unknown -> found.remove(new GroupTopic(group, unknown.getTopic())));
     }
 }

@@ -151,8 +151,8 @@ class GroupAdmissionTest {
         assertThat(checkpoint).containsExactlyInAnyOrderElementsOf(log).noneMatch(it -> CODEC.key(it)
                 .isEmpty());
         assertThat(send(BOB, consumerHeartbeat("a", "m", "", 0)))
-                .extracting("current.sessionTimeoutMillis")
-                .isEqualTo(9L);
+                .extracting("consumerAssigned.current.sessionTimeoutMillis")
+                .isEqualTo(9);
     }
 
     @Test

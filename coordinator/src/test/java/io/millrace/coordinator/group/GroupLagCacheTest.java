@@ -2,11 +2,9 @@ package io.millrace.coordinator.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.coordinator.group.GroupCoordinatorClient.ConsumedPartition;
 import io.millrace.coordinator.group.GroupCoordinatorClient.OffsetRange;
 import io.millrace.coordinator.group.GroupLagCache.GroupTopic;
-import io.millrace.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.GroupPartition;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -18,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 class GroupLagCacheTest {
     private final List<CompletableFuture<List<String>>> refreshes = new ArrayList<>();
-    private final Map<String, CompletableFuture<List<ConsumedPartition>>> described = new HashMap<>();
+    private final Map<String, CompletableFuture<List<GroupPartition>>> described = new HashMap<>();
     private long nowMillis;
     private final GroupLagCache lags = new GroupLagCache(
             () -> new GroupLagCache.Source() {
@@ -29,27 +27,24 @@ class GroupLagCacheTest {
                 }
 
                 @Override
-                public CompletionStage<List<ConsumedPartition>> partitions(String group) {
+                public CompletionStage<List<GroupPartition>> partitions(String group) {
                     return described.computeIfAbsent(group, name -> new CompletableFuture<>());
                 }
             },
             () -> nowMillis);
 
-    private static ConsumedPartition partition(String topic, int number, long committed, long end) {
+    private static GroupPartition partition(String topic, int number, long committed, long end) {
         return of(topic, number, Optional.of(committed), Optional.of(new OffsetRange(0, end)));
     }
 
-    private static ConsumedPartition of(
-            String topic, int number, Optional<Long> committed, Optional<OffsetRange> range) {
-        return new ConsumedPartition(
-                new PartitionKey(7, number),
-                topic,
-                Optional.empty(),
-                committed.map(offset -> new OffsetAndMetadata(offset, "")),
-                range);
+    private static GroupPartition of(String topic, int number, Optional<Long> committed, Optional<OffsetRange> range) {
+        var partition = GroupPartition.newBuilder().setTopic(topic).setPartition(number);
+        committed.ifPresent(partition::setCommittedOffset);
+        range.ifPresent(known -> known.addTo(partition));
+        return partition.build();
     }
 
-    private void describe(String group, ConsumedPartition... partitions) {
+    private void describe(String group, GroupPartition... partitions) {
         described.computeIfAbsent(group, name -> new CompletableFuture<>()).complete(List.of(partitions));
     }
 

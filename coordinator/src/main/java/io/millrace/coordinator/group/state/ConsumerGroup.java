@@ -223,7 +223,11 @@ public final class ConsumerGroup {
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof ConsumerGroup that && records().equals(that.records());
+        return other instanceof ConsumerGroup that && storedState().equals(that.storedState());
+    }
+
+    private List<Object> storedState() {
+        return List.of(name, epoch, emptyMillis, damaged, timeouts, principals, classic, members, offsets);
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.millrace.coordinator.group.state;
 
 import static io.millrace.coordinator.classic.ClassicMessages.identity;
+import static io.millrace.coordinator.group.state.GroupMessages.partitionOf;
 
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
@@ -142,7 +143,7 @@ final class GroupAdmission {
                 .mapToLong(it -> Math.max(
                         0,
                         OffsetAndMetadata.of(it.getStored()).heapBytes()
-                                - (replaces ? group.offsetBytes(GroupMessages.partitionOf(it.getStored())) : 0)))
+                                - (replaces ? group.offsetBytes(partitionOf(it.getStored())) : 0)))
                 .sum();
         Owner creator = group.principalOf(ConsumerGroup.CREATOR);
         return checkCreation(group, commit.getMemberId().isEmpty() || commit.getEpoch() < 0, caller)

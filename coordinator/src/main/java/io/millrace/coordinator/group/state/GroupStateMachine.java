@@ -345,12 +345,13 @@ public final class GroupStateMachine
     private GroupReply list() {
         GroupReply.Listed.Builder listed = GroupReply.Listed.newBuilder();
         for (ConsumerGroup group : table.groups().values()) {
-            GroupReply.Summary.Builder summary = listed.addGroupsBuilder()
+            GroupReply.Summary.Builder entry = listed.addGroupsBuilder();
+            entry.getSummaryBuilder()
                     .setGroup(group.name())
                     .setState(group.state())
                     .setMembers(memberCount(group))
                     .setProtocol(group.protocol());
-            asClassic(group).ifPresent(metadata -> summary.getClassicBuilder()
+            asClassic(group).ifPresent(metadata -> entry.getClassicBuilder()
                     .setPhase(metadata.getPhase())
                     .setProtocolType(metadata.getProtocolType()));
         }

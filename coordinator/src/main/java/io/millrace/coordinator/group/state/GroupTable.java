@@ -151,7 +151,10 @@ public final class GroupTable {
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof GroupTable that && records().equals(that.records());
+        return other instanceof GroupTable that
+                && groups.equals(that.groups)
+                && transactions.keySet().equals(that.transactions.keySet())
+                && transactions.keySet().stream().allMatch(name -> records(name).equals(that.records(name)));
     }
 
     @Override

@@ -130,7 +130,7 @@ public record Member(
     }
 
     /** Returns the partitions that are owned or being revoked, each with the epoch of its grant. */
-    SortedMap<PartitionKey, Long> heldSince() {
+    public SortedMap<PartitionKey, Long> heldSince() {
         SortedMap<PartitionKey, Long> held = ownedSince();
         held.putAll(revokingSince());
         return held;

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.group.state;
 
+import static io.millrace.coordinator.group.state.GroupMessages.partitionOf;
+
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
@@ -36,19 +38,17 @@ final class OffsetCommits {
     void topicsChanged(TopicsSnapshot now, DecisionBuilder decision) {
         topics = now;
         for (GroupTransactions known : table.transactions()) {
-            transactions.discard(
-                    known.group, pending -> topics.isDeleted(GroupMessages.partitionOf(pending.getOffset())), decision);
+            transactions.discard(known.group, pending -> topics.isDeleted(partitionOf(pending.getOffset())), decision);
         }
     }
 
-    /** Handles a Millrace commit. A reset, a standalone commit that may rewind, waits for open transactions. */
+    /** Handles a Millrace commit. A reset (a standalone commit that may rewind) waits for open transactions. */
     GroupReply commit(GroupCommand.Commit commit, DecisionBuilder decision) {
         GroupTransactions open = table.transactions(commit.getGroup());
         if (commit.getMemberId().isEmpty()
                 && commit.getAllowRewind()
-                && commit.getOffsetsList().stream()
-                        .anyMatch(offset -> !open.pendingFor(GroupMessages.partitionOf(offset.getStored()))
-                                .isEmpty())) {
+                && commit.getOffsetsList().stream().anyMatch(offset -> !open.pendingFor(partitionOf(offset.getStored()))
+                        .isEmpty())) {
             return GroupMessages.rejected(new ApiError.UnstableOffsets(commit.getGroup()));
         }
         return checkSender(commit).orElseGet(() -> commitEach(commit, decision));
@@ -130,7 +130,7 @@ final class OffsetCommits {
             return rejected(new ApiError.UnknownMember(group, commit.getMemberId()));
         } else if (member.isKafkaConsumer()) {
             Set<PartitionKey> partitions = new TreeSet<>();
-            commit.getOffsetsList().forEach(offset -> partitions.add(GroupMessages.partitionOf(offset.getStored())));
+            commit.getOffsetsList().forEach(offset -> partitions.add(partitionOf(offset.getStored())));
             return KafkaConsumerMembership.checkCommit(
                             group, commit.getMemberId(), member, commit.getEpoch(), partitions)
                     .map(GroupMessages::rejected);
@@ -158,7 +158,7 @@ final class OffsetCommits {
         Optional<SortedMap<PartitionKey, Long>> held =
                 member(commit).filter(member -> !member.isKafkaConsumer()).map(Member::heldSince);
         return offset -> {
-            PartitionKey partition = GroupMessages.partitionOf(offset.getStored());
+            PartitionKey partition = partitionOf(offset.getStored());
             if (held.isPresent()
                     && (!held.get().containsKey(partition)
                             || held.get().getOrDefault(partition, 0L) > commit.getEpoch())) {
@@ -188,7 +188,7 @@ final class OffsetCommits {
     /** Commits one offset, and returns the offset that is committed afterwards. */
     private long commitOne(GroupCommand.Commit commit, GroupCommand.PartitionOffset offset, DecisionBuilder decision) {
         String name = commit.getGroup();
-        PartitionKey partition = GroupMessages.partitionOf(offset.getStored());
+        PartitionKey partition = partitionOf(offset.getStored());
         OffsetAndMetadata committed = OffsetAndMetadata.of(offset.getStored());
         long position = committed.offset();
         Optional<OffsetAndMetadata> before =

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.group.state;
 
+import static io.millrace.coordinator.group.state.GroupMessages.partitionOf;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.coordinator.format.GroupCommand;
@@ -80,7 +81,7 @@ final class TransactionalOffsets {
         String group = request.getCommit().getGroup();
         GroupReply.OffsetsCommitted.Builder committed = GroupReply.OffsetsCommitted.newBuilder();
         for (GroupCommand.PartitionOffset offset : request.getCommit().getOffsetsList()) {
-            PartitionKey partition = GroupMessages.partitionOf(offset.getStored());
+            PartitionKey partition = partitionOf(offset.getStored());
             long current = table.group(group)
                     .map(known -> known.offsets().get(partition))
                     .map(OffsetAndMetadata::offset)
@@ -117,7 +118,7 @@ final class TransactionalOffsets {
             if (end.getCommit() && own.getTransactionNumber() == end.getTransactionNumber()) {
                 discard(
                         group,
-                        GroupMessages.partitionOf(own.getOffset()),
+                        partitionOf(own.getOffset()),
                         other -> other.getSequence() < own.getSequence(),
                         decision);
                 decision.emit(GroupRecords.offset(group, own.getOffset()));
@@ -144,8 +145,8 @@ final class TransactionalOffsets {
     }
 
     private static void discard(String group, StoredPendingOffset pending, DecisionBuilder decision) {
-        decision.emit(GroupRecords.pendingOffsetTombstone(
-                group, pending.getProducerId(), GroupMessages.partitionOf(pending.getOffset())));
+        decision.emit(
+                GroupRecords.pendingOffsetTombstone(group, pending.getProducerId(), partitionOf(pending.getOffset())));
     }
 
     /** Returns the transactions that have pending offsets, as many as fit into a response. */
@@ -167,7 +168,7 @@ final class TransactionalOffsets {
     /** Returns the partitions that have pending offsets, in order. */
     List<PartitionKey> unstable(String group) {
         return table.transactions(group).pending().stream()
-                .map(pending -> GroupMessages.partitionOf(pending.getOffset()))
+                .map(pending -> partitionOf(pending.getOffset()))
                 .distinct()
                 .sorted()
                 .toList();

@@ -72,7 +72,8 @@ class TransactionalOffsetsTest {
         assertThat(fetched.getOffsetsList())
                 .map(entry -> OffsetAndMetadata.of(entry).offset())
                 .containsExactly(committed);
-        assertThat(GroupMessages.keys(fetched.getUnstableList())).isEqualTo(stable ? List.of() : List.of(FIRST));
+        assertThat(List.copyOf(GroupMessages.keys(fetched.getUnstableList())))
+                .isEqualTo(stable ? List.of() : List.of(FIRST));
     }
 
     private static void assertRejected(GroupReply reply, Class<? extends ApiError> error) {

@@ -7,9 +7,9 @@ import static io.millrace.coordinator.transaction.TransactionMessages.errorOf;
 import static io.millrace.coordinator.transaction.TransactionMessages.initCommand;
 import static io.millrace.coordinator.transaction.TransactionMessages.verifyCommand;
 
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
-import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.state.GroupFixtures;
 import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;

@@ -7,15 +7,15 @@ import static io.millrace.coordinator.transaction.TransactionMessages.forceAbort
 import static io.millrace.coordinator.transaction.TransactionMessages.listIdsCommand;
 import static io.millrace.coordinator.transaction.TransactionMessages.snapshotRecord;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredGroupRecord;
+import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.format.TransactionReply;
-import io.millrace.coordinator.format.GroupCommand;
-import io.millrace.coordinator.format.GroupReply;
-import io.millrace.coordinator.format.StoredGroupRecord;
-import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.GroupCoordinator;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.group.state.GroupFixtures;

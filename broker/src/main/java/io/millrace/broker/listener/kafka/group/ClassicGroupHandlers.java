@@ -26,9 +26,7 @@ import io.millrace.shaded.kafka.common.message.LeaveGroupResponseData.MemberResp
 import io.millrace.shaded.kafka.common.message.SyncGroupRequestData;
 import io.millrace.shaded.kafka.common.message.SyncGroupResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -53,24 +51,18 @@ final class ClassicGroupHandlers {
         IdSource source = !data.memberId().isEmpty()
                 ? IdSource.CLIENT
                 : request.version() >= MEMBER_ID_REQUIRED_VERSION ? IdSource.OFFERED : IdSource.GENERATED;
-        ClassicMember member = ClassicMember.newBuilder()
-                .setId(
-                        source == IdSource.CLIENT
-                                ? data.memberId()
-                                : ClassicGroupApi.newMemberId(instanceId.isEmpty() ? request.clientId() : instanceId))
+        String prefix = instanceId.isEmpty() ? request.clientId() : instanceId;
+        ClassicMember.Builder member = ClassicMember.newBuilder()
+                .setId(source == IdSource.CLIENT ? data.memberId() : ClassicGroupApi.newMemberId(prefix))
                 .setInstanceId(instanceId)
                 .setClientId(ClassicGroupApi.printable(request.clientId()))
                 .setClientHost("/" + request.clientAddress().getAddress().getHostAddress())
                 .setSessionTimeoutMillis(data.sessionTimeoutMs())
                 .setRebalanceTimeoutMillis(
-                        data.rebalanceTimeoutMs() > 0 ? data.rebalanceTimeoutMs() : data.sessionTimeoutMs())
-                .addAllProtocols(data.protocols().stream()
-                        .map(protocol -> ClassicMember.Protocol.newBuilder()
-                                .setName(protocol.name())
-                                .setMetadata(ByteString.copyFrom(protocol.metadata()))
-                                .build())
-                        .toList())
-                .build();
+                        data.rebalanceTimeoutMs() > 0 ? data.rebalanceTimeoutMs() : data.sessionTimeoutMs());
+        for (var protocol : data.protocols()) {
+            member.addProtocolsBuilder().setName(protocol.name()).setMetadata(ByteString.copyFrom(protocol.metadata()));
+        }
         ClassicCommand join = ClassicCommand.newBuilder()
                 .setJoin(ClassicCommand.Join.newBuilder()
                         .setMember(member)
@@ -107,19 +99,15 @@ final class ClassicGroupHandlers {
             return CompletableFuture.completedFuture(
                     new SyncGroupResponseData().setErrorCode(Errors.INCONSISTENT_GROUP_PROTOCOL.code()));
         }
-        Map<String, ByteString> assignments = new HashMap<>();
-        data.assignments().forEach(one -> assignments.put(one.memberId(), ByteString.copyFrom(one.assignment())));
-        ClassicCommand sync = ClassicCommand.newBuilder()
-                .setSync(ClassicCommand.Sync.newBuilder()
-                        .setSender(identity(data.memberId(), data.groupInstanceId()))
-                        .setGeneration(data.generationId())
-                        .setProtocolType(orEmpty(data.protocolType()))
-                        .setProtocol(orEmpty(data.protocolName()))
-                        .putAllAssignments(assignments))
-                .build();
+        var sync = ClassicCommand.Sync.newBuilder()
+                .setSender(identity(data.memberId(), data.groupInstanceId()))
+                .setGeneration(data.generationId())
+                .setProtocolType(orEmpty(data.protocolType()))
+                .setProtocol(orEmpty(data.protocolName()));
+        data.assignments().forEach(one -> sync.putAssignments(one.memberId(), ByteString.copyFrom(one.assignment())));
         return send(
                 data.groupId(),
-                sync,
+                ClassicCommand.newBuilder().setSync(sync).build(),
                 request,
                 reply -> synced(reply.getSynced()),
                 new SyncGroupResponseData()::setErrorCode);
