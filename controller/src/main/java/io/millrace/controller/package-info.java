@@ -16,6 +16,7 @@
  *   <li>{@code metadata} (pure), {@code quorum}: the metadata state machine and its replication
  *   <li>{@code balance} (pure), {@code leaders}: load reports, leader balancing and leadership transfers
  *   <li>{@code placement} (pure), {@code reassignment}: where replicas belong, and when they are reassigned
+ *   <li>{@code setting} (pure): the definition of a broker, topic or group setting
  *   <li>{@code liveness}: which brokers are reachable
  * </ul>
  *

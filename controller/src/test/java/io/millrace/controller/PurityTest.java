@@ -25,11 +25,12 @@ class PurityTest {
     @ArchTest
     static final ArchRule METADATA_IS_PURE = classes()
             .that()
-            .resideInAPackage("io.millrace.controller.metadata..")
+            .resideInAnyPackage("io.millrace.controller.metadata..", "io.millrace.controller.setting..")
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage(
                     "io.millrace.controller.metadata..",
+                    "io.millrace.controller.setting..",
                     "io.millrace.protocol",
                     "io.millrace.protocol.record", // compression types
                     "io.millrace.protocol.security",
