@@ -84,7 +84,8 @@ class ArchitectureTest {
                             "io.millrace.node.cluster.controller..",
                             "io.millrace.controller..",
                             "io.millrace.partition.replica..")
-                    .and(DescribedPredicate.not(resideInAnyPackage("io.millrace.coordinator.classic"))));
+                    .and(DescribedPredicate.not(
+                            resideInAnyPackage("io.millrace.coordinator.classic", "io.millrace.controller.setting"))));
 
     @ArchTest
     static final ArchRule THE_API_IS_PROTOCOL_NEUTRAL = noClasses()

@@ -3,7 +3,8 @@ package io.millrace.docs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.millrace.node.config.LiveSettings;
+import io.millrace.controller.setting.Setting;
+import io.millrace.node.config.BrokerCatalog;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -11,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Generates {@code configuration.md} from the comments in the broker's {@code reference.conf}. */
+/** Generates {@code configuration.md} from {@link BrokerCatalog} and the broker's {@code reference.conf}. */
 class ConfigurationReferenceTest {
     private static final String SOURCE = "node/src/main/resources/reference.conf";
     private static final String GENERAL = "General";
@@ -44,6 +45,8 @@ class ConfigurationReferenceTest {
                                 .map(Map.Entry::getKey)
                                 .toList());
 
+        assertThat(BrokerCatalog.SETTINGS.names()).containsExactlyElementsOf(keys);
+
         StringBuilder page = new StringBuilder("# Broker configuration\n\n")
                 .append(ReferencePage.markdown(conf.substring(0, start).replaceAll("(?m)^# ?", "")))
                 .append(ReferencePage.markdown(NOTES));
@@ -67,18 +70,24 @@ class ConfigurationReferenceTest {
                 prefix = prefix.replaceFirst("[^.]+\\.$", "");
             } else if (!line.isEmpty()) {
                 String[] setting = line.split(" = ", 2);
-                addSetting(prefix + setting[0], setting[1], comment.toString());
+                addSetting(prefix + setting[0], setting[1]);
             }
             comment.setLength(0);
         }
     }
 
-    private void addSetting(String key, String defaultValue, String comment) {
+    private void addSetting(String key, String defaultValue) {
+        Setting<?> setting = BrokerCatalog.SETTINGS.named(key);
+        String comment = setting.description().stripIndent();
         assertThat(comment).as("the comment above %s in %s", key, SOURCE).isNotBlank();
         keys.add(key);
         section(key)
                 .append("### `" + key + "`\n\nDefault: `" + defaultValue + "`")
-                .append(LiveSettings.isLive("millrace." + key) ? " (*dynamic*)\n\n" : "\n\n")
+                .append(setting.scope() == Setting.Scope.STATIC ? "" : " (*dynamic*)")
+                .append(setting.kafkaAlias()
+                        .map(alias -> ". In Kafka: `" + alias + "`")
+                        .orElse(""))
+                .append("\n\n")
                 .append(ReferencePage.markdown(comment));
     }
 

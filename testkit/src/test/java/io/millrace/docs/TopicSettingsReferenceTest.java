@@ -7,6 +7,7 @@ import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.setting.Setting;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -29,9 +30,10 @@ class TopicSettingsReferenceTest {
     void pageListsEverySetting() throws IOException {
         assertThat(rows().stream().map(row -> row.group(1)))
                 .as("the table in %s, which is edited by hand", PAGE)
-                .containsExactlyInAnyOrderElementsOf(TopicSetting.effectiveKeys());
+                .containsExactlyInAnyOrderElementsOf(TopicSetting.CATALOG.namesExcept(Setting.Scope.NO_EFFECT));
         String page = ReferencePage.read(PAGE);
-        assertThat(TopicSetting.values()).allSatisfy(setting -> assertThat(page).contains("`" + setting.key() + "`"));
+        assertThat(TopicSetting.CATALOG.all())
+                .allSatisfy(setting -> assertThat(page).contains("`" + setting.name() + "`"));
     }
 
     @Test
@@ -68,7 +70,7 @@ class TopicSettingsReferenceTest {
                             .results()
                             .map(row -> row.group(1)))
                     .as("the table in 'millrace topic %s --help'", command)
-                    .containsExactlyInAnyOrderElementsOf(TopicSetting.effectiveKeys());
+                    .containsExactlyInAnyOrderElementsOf(TopicSetting.CATALOG.namesExcept(Setting.Scope.NO_EFFECT));
         }
     }
 

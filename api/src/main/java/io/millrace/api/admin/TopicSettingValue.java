@@ -2,10 +2,11 @@ package io.millrace.api.admin;
 
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.setting.Setting;
 import io.millrace.node.config.BrokerSettings;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -15,32 +16,24 @@ import org.jspecify.annotations.Nullable;
  *
  * @param defaultValue the value for a topic without overrides, or null if there is none
  * @param isOverridden whether the topic sets the value, even if it equals the default
- * @param type BOOLEAN, STRING, INT, LONG, DOUBLE or LIST
  */
 public record TopicSettingValue(
-        String name,
-        String value,
-        @Nullable String defaultValue,
-        boolean isOverridden,
-        String type,
-        String documentation) {
+        Setting<?> definition, String value, @Nullable String defaultValue, boolean isOverridden) {
     /** The names of all topic settings. */
-    public static final List<String> NAMES =
-            Arrays.stream(TopicSetting.values()).map(TopicSetting::key).toList();
+    public static final Set<String> NAMES = TopicSetting.CATALOG.names();
+
+    public String name() {
+        return definition.name();
+    }
 
     /** Describes every setting that has a value in a topic with these overrides. */
     public static List<TopicSettingValue> allOf(Map<String, String> overrides, BrokerSettings broker) {
-        Map<TopicSetting, Long> brokerDefaults = broker.topicSettingDefaults();
-        Map<TopicSetting, String> defaults = TopicSettings.DEFAULT.describe(brokerDefaults).stream()
+        Map<Setting<?>, Long> brokerDefaults = broker.topicSettingDefaults();
+        Map<Setting<?>, String> defaults = TopicSettings.DEFAULT.describe(brokerDefaults).stream()
                 .collect(Collectors.toMap(TopicSettings.Description::setting, TopicSettings.Description::value));
         return TopicSettings.of(overrides).describe(brokerDefaults).stream()
                 .map(one -> new TopicSettingValue(
-                        one.setting().key(),
-                        one.value(),
-                        defaults.get(one.setting()),
-                        one.isOverridden(),
-                        one.setting().type().name(),
-                        one.setting().documentation()))
+                        one.setting(), one.value(), defaults.get(one.setting()), one.isOverridden()))
                 .toList();
     }
 

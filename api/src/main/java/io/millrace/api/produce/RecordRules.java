@@ -2,6 +2,7 @@ package io.millrace.api.produce;
 
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.setting.Setting;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Header;
@@ -90,11 +91,11 @@ public final class RecordRules {
         return timestampMillis - nowMillis > aheadMillisMax;
     }
 
-    private Optional<ApiError> outOfRange(long timestampMillis, long limit, String direction, TopicSetting setting) {
+    private Optional<ApiError> outOfRange(long timestampMillis, long limit, String direction, Setting<?> setting) {
         return Optional.of(new ApiError.InvalidRequest(
                 ProduceValidator.TIMESTAMP_FIELD,
                 timestampMillis + " is more than " + limit + " ms " + direction + " the cluster's time, " + nowMillis
                         + "; check the producer's clock and that the unit is milliseconds, or raise the topic's "
-                        + setting.key()));
+                        + setting.name()));
     }
 }

@@ -4,6 +4,7 @@ import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
+import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
@@ -26,6 +27,8 @@ import java.util.stream.Collectors;
 
 /** The administration of share groups by Kafka's rules, in which configs exist without their group. Thread-safe. */
 public final class KafkaShareAdminApi {
+    public static final SettingCatalog SETTINGS = ShareSettings.CATALOG;
+
     /** The value of each setting in a new group of a Kafka client. */
     public static final Map<String, String> DEFAULTS =
             ShareSettings.of(ShareSettings.KAFKA).values();

@@ -1,9 +1,13 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.controller.setting.Setting;
+import io.millrace.controller.setting.SettingType;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -24,16 +28,24 @@ public record ListEdits(Map<String, String> append, Map<String, String> subtract
     public Map<String, String> addTo(Map<String, String> set, Map<String, String> current) {
         Map<String, String> all = new TreeMap<>(set);
         Stream.concat(append.keySet().stream(), subtract.keySet().stream()).forEach(name -> {
-            TopicSetting setting = TopicSetting.named(name);
-            if (setting.type() != TopicSetting.Type.LIST) {
+            Setting<?> setting = TopicSetting.CATALOG.named(name);
+            if (setting.type().kind() != SettingType.Kind.LIST) {
                 throw new IllegalArgumentException("cannot edit the elements of " + name + ", which is not a list");
             }
             Set<String> elements =
-                    SettingValues.elements(current.getOrDefault(name, Objects.requireNonNull(setting.defaultValue())));
-            elements.addAll(SettingValues.elements(append.getOrDefault(name, "")));
-            elements.removeAll(SettingValues.elements(subtract.getOrDefault(name, "")));
+                    elements(current.getOrDefault(name, setting.defaultText().orElseThrow()));
+            elements.addAll(elements(append.getOrDefault(name, "")));
+            elements.removeAll(elements(subtract.getOrDefault(name, "")));
             all.put(name, String.join(",", elements));
         });
         return all;
+    }
+
+    /** Returns the distinct elements of a comma-separated list, in order. The set can be modified. */
+    static Set<String> elements(String list) {
+        return Arrays.stream(list.split(","))
+                .map(String::strip)
+                .filter(element -> !element.isEmpty())
+                .collect(Collectors.toCollection(LinkedHashSet::new));
     }
 }

@@ -21,30 +21,30 @@ public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression com
      */
     public Map<String, String> applyTo(Map<String, String> requested) {
         Map<String, String> settings = new TreeMap<>(requested);
-        boolean asksForFlush = requested.containsKey(TopicSetting.FLUSH_MESSAGES.key())
-                || requested.containsKey(TopicSetting.FLUSH_MS.key());
+        boolean asksForFlush = requested.containsKey(TopicSetting.FLUSH_MESSAGES.name())
+                || requested.containsKey(TopicSetting.FLUSH_MS.name());
         if (flushIntervalMillis > 0
                 && requested
-                        .getOrDefault(TopicSetting.FLUSH_POLICY.key(), asksForFlush ? "commit" : "interval")
+                        .getOrDefault(TopicSetting.FLUSH_POLICY.name(), asksForFlush ? "commit" : "interval")
                         .equals("interval")) {
-            settings.put(TopicSetting.FLUSH_POLICY.key(), "interval");
-            settings.putIfAbsent(TopicSetting.FLUSH_INTERVAL_MS.key(), Long.toString(flushIntervalMillis));
+            settings.put(TopicSetting.FLUSH_POLICY.name(), "interval");
+            settings.putIfAbsent(TopicSetting.FLUSH_INTERVAL_MS.name(), Long.toString(flushIntervalMillis));
         }
         if (compression.type() != Compression.NONE) {
             Compression type = allowedTypes(requested).closestTo(compression.type());
             if (type != Compression.NONE) {
-                settings.putIfAbsent(TopicSetting.COMPRESSION_TYPE.key(), CompressionTypes.nameOf(type));
+                settings.putIfAbsent(TopicSetting.COMPRESSION_TYPE.name(), CompressionTypes.nameOf(type));
             }
         }
         if (compression.thresholdBytes() != PlainRecordCompression.DEFAULT.thresholdBytes()) {
             settings.putIfAbsent(
-                    TopicSetting.COMPRESSION_THRESHOLD_BYTES.key(), Integer.toString(compression.thresholdBytes()));
+                    TopicSetting.COMPRESSION_THRESHOLD_BYTES.name(), Integer.toString(compression.thresholdBytes()));
         }
         boolean isCompacted =
-                requested.getOrDefault(TopicSetting.CLEANUP_POLICY.key(), "").contains("compact");
-        if (deduplication && !isCompacted && !requested.containsKey(TopicSetting.DEDUPLICATION_WINDOW_RECORDS.key())) {
+                requested.getOrDefault(TopicSetting.CLEANUP_POLICY.name(), "").contains("compact");
+        if (deduplication && !isCompacted && !requested.containsKey(TopicSetting.DEDUPLICATION_WINDOW_RECORDS.name())) {
             settings.putIfAbsent(
-                    TopicSetting.DEDUPLICATION_WINDOW_MS.key(),
+                    TopicSetting.DEDUPLICATION_WINDOW_MS.name(),
                     Long.toString(TopicSettings.DEFAULT_DEDUPLICATION_MILLIS));
         }
         return settings;

@@ -1,7 +1,5 @@
 package io.millrace.controller.metadata;
 
-import static io.millrace.controller.metadata.SettingValues.OFF;
-import static io.millrace.controller.metadata.SettingValues.UNLIMITED;
 import static io.millrace.controller.metadata.TopicSetting.CLEANUP_POLICY;
 import static io.millrace.controller.metadata.TopicSetting.COMPRESSION_THRESHOLD_BYTES;
 import static io.millrace.controller.metadata.TopicSetting.COMPRESSION_TYPE;
@@ -25,7 +23,12 @@ import static io.millrace.controller.metadata.TopicSetting.MIN_INSYNC_REPLICAS;
 import static io.millrace.controller.metadata.TopicSetting.RETENTION_BYTES;
 import static io.millrace.controller.metadata.TopicSetting.RETENTION_MS;
 import static io.millrace.controller.metadata.TopicSetting.SEGMENT_BYTES;
+import static io.millrace.controller.setting.TextType.OFF;
+import static io.millrace.controller.setting.TextType.UNLIMITED;
 
+import io.millrace.controller.setting.Setting;
+import io.millrace.controller.setting.SettingType;
+import io.millrace.controller.setting.SettingValues;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
@@ -33,11 +36,10 @@ import io.millrace.protocol.record.RecordLimits;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
@@ -69,7 +71,7 @@ public final class TopicSettings {
      *
      * @param isOverridden whether the topic sets the value, even if it equals the default
      */
-    public record Description(TopicSetting setting, String value, boolean isOverridden) {}
+    public record Description(Setting<?> setting, String value, boolean isOverridden) {}
 
     /** Equal to {@code Retention.UNLIMITED}, which this package cannot depend on. */
     public static final long NO_LIMIT = Long.MAX_VALUE;
@@ -80,21 +82,23 @@ public final class TopicSettings {
     private static final long SEGMENT_BYTES_MAX = 1L << 30;
     private static final String INTERVAL = "interval";
 
-    public static final TopicSettings DEFAULT = new TopicSettings(new EnumMap<>(TopicSetting.class), Map.of());
+    public static final TopicSettings DEFAULT = new TopicSettings(Map.of());
 
-    /** The overrides in canonical form. */
-    private final EnumMap<TopicSetting, String> overrides;
-
-    /** The same overrides as they were written. */
+    /** The overrides as they were written. */
     private final Map<String, String> written;
 
-    private final CompressionTypes compression;
+    /** The parsed overrides, and the timestamp limits that follow from message.timestamp.difference.max.ms. */
+    private final SettingValues values;
 
-    private TopicSettings(EnumMap<TopicSetting, String> overrides, Map<String, String> written) {
-        this.overrides = overrides;
-        this.written = written;
-        String types = overrides.get(COMPRESSION_TYPES);
-        this.compression = types == null ? CompressionTypes.ANY : CompressionTypes.of(types);
+    private TopicSettings(Map<String, String> overrides) {
+        Map<String, String> all = new LinkedHashMap<>(overrides);
+        String difference = overrides.get(MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS.name());
+        if (difference != null) {
+            all.putIfAbsent(MESSAGE_TIMESTAMP_AFTER_MAX_MS.name(), difference);
+            all.putIfAbsent(MESSAGE_TIMESTAMP_BEFORE_MAX_MS.name(), difference);
+        }
+        this.values = TopicSetting.CATALOG.parse(all);
+        this.written = Map.copyOf(overrides);
     }
 
     /**
@@ -106,12 +110,7 @@ public final class TopicSettings {
         if (overrides.isEmpty()) {
             return DEFAULT;
         }
-        EnumMap<TopicSetting, String> canonical = new EnumMap<>(TopicSetting.class);
-        overrides.forEach((key, value) -> {
-            TopicSetting setting = TopicSetting.named(key);
-            canonical.put(setting, setting.normalize(value));
-        });
-        TopicSettings settings = new TopicSettings(canonical, Map.copyOf(overrides));
+        TopicSettings settings = new TopicSettings(overrides);
         settings.checkFlush();
         settings.checkCombinations();
         return settings;
@@ -134,16 +133,16 @@ public final class TopicSettings {
             if (set.containsKey(name)) {
                 throw new IllegalArgumentException(name + " cannot be both set and reset");
             }
-            after.remove(TopicSetting.named(name).key());
+            after.remove(TopicSetting.CATALOG.named(name).name());
         }
-        if (reset.contains(FLUSH_POLICY.key())
-                || !set.getOrDefault(FLUSH_POLICY.key(), INTERVAL).strip().equals(INTERVAL)) {
-            after.remove(FLUSH_INTERVAL_MS.key());
+        if (reset.contains(FLUSH_POLICY.name())
+                || !set.getOrDefault(FLUSH_POLICY.name(), INTERVAL).strip().equals(INTERVAL)) {
+            after.remove(FLUSH_INTERVAL_MS.name());
         }
-        if (OFF.equals(set.get(DEDUPLICATION_WINDOW_MS.key()))) {
-            after.remove(DEDUPLICATION_WINDOW_RECORDS.key());
-        } else if (set.containsKey(DEDUPLICATION_WINDOW_RECORDS.key())) {
-            after.remove(DEDUPLICATION_WINDOW_MS.key(), OFF);
+        if (OFF.equals(set.get(DEDUPLICATION_WINDOW_MS.name()))) {
+            after.remove(DEDUPLICATION_WINDOW_RECORDS.name());
+        } else if (set.containsKey(DEDUPLICATION_WINDOW_RECORDS.name())) {
+            after.remove(DEDUPLICATION_WINDOW_MS.name(), OFF);
         }
         after.putAll(set);
         TopicSettings unused = of(after);
@@ -153,25 +152,26 @@ public final class TopicSettings {
     // Validation
 
     private void checkFlush() {
-        String policy = text(FLUSH_POLICY);
-        if (!policy.equals(INTERVAL) && overrides.containsKey(FLUSH_INTERVAL_MS)) {
+        String policy = values.get(FLUSH_POLICY);
+        if (!policy.equals(INTERVAL) && values.isSet(FLUSH_INTERVAL_MS)) {
             throw new IllegalArgumentException(
                     "flush.interval.ms applies only to flush.policy interval, not " + policy);
         }
-        for (TopicSetting limit : List.of(FLUSH_MESSAGES, FLUSH_MS)) {
-            if (!policy.equals("commit") && !isDefault(limit)) {
-                throw new IllegalArgumentException(limit.key() + " cannot be honoured with flush.policy " + policy
+        for (Setting<?> limit : List.of(FLUSH_MESSAGES, FLUSH_MS)) {
+            if (!policy.equals("commit") && !values.isDefault(limit)) {
+                throw new IllegalArgumentException(limit.name() + " cannot be honoured with flush.policy " + policy
                         + ". Remove it, or set flush.policy to commit, which flushes every write");
             }
         }
     }
 
     private void checkCombinations() {
-        if (!text(COMPRESSION_TYPE).equals("producer") && !compression.allows(plainRecordCodec())) {
+        if (!values.get(COMPRESSION_TYPE).equals("producer") && !compression().allows(plainRecordCodec())) {
             throw new IllegalArgumentException("compression.type is " + CompressionTypes.nameOf(plainRecordCodec())
-                    + ", but compression.types allows only " + compression + ". Change one of the two settings");
+                    + ", but compression.types allows only " + compression() + ". Change one of the two settings");
         }
-        if (OFF.equals(overrides.get(DEDUPLICATION_WINDOW_MS)) && overrides.containsKey(DEDUPLICATION_WINDOW_RECORDS)) {
+        boolean isTurnedOff = values.isSet(DEDUPLICATION_WINDOW_MS) && values.isDefault(DEDUPLICATION_WINDOW_MS);
+        if (isTurnedOff && values.isSet(DEDUPLICATION_WINDOW_RECORDS)) {
             throw new IllegalArgumentException("deduplication.window.records cannot be set while"
                     + " deduplication.window.ms is off. Remove one of the two settings");
         }
@@ -181,8 +181,8 @@ public final class TopicSettings {
                     + " Set deduplication.window.ms to off");
         }
         if (number(MIN_COMPACTION_LAG_MS) > number(MAX_COMPACTION_LAG_MS)) {
-            throw new IllegalArgumentException("min.compaction.lag.ms is " + text(MIN_COMPACTION_LAG_MS)
-                    + ", which exceeds max.compaction.lag.ms of " + text(MAX_COMPACTION_LAG_MS));
+            throw new IllegalArgumentException("min.compaction.lag.ms is " + values.text(MIN_COMPACTION_LAG_MS)
+                    + ", which exceeds max.compaction.lag.ms of " + values.text(MAX_COMPACTION_LAG_MS));
         }
     }
 
@@ -198,12 +198,12 @@ public final class TopicSettings {
 
     /** Returns whether cleanup.policy includes compact. */
     public boolean isCompacted() {
-        return text(CLEANUP_POLICY).contains("compact");
+        return values.get(CLEANUP_POLICY).contains("compact");
     }
 
     /** Returns whether cleanup.policy includes delete, without which the retention limits do not apply. */
     public boolean hasRetention() {
-        return text(CLEANUP_POLICY).contains("delete");
+        return values.get(CLEANUP_POLICY).contains("delete");
     }
 
     /** Returns how long records are kept: {@link #NO_LIMIT} for no limit, or empty for the broker's setting. */
@@ -218,19 +218,19 @@ public final class TopicSettings {
 
     /** Returns the segment size, or empty for the broker's setting. */
     public OptionalLong segmentBytes() {
-        return overrides.containsKey(SEGMENT_BYTES)
+        return values.isSet(SEGMENT_BYTES)
                 ? OptionalLong.of(Math.min(number(SEGMENT_BYTES), SEGMENT_BYTES_MAX))
                 : OptionalLong.empty();
     }
 
     public double minCleanableDirtyRatio() {
-        return Double.parseDouble(text(MIN_CLEANABLE_DIRTY_RATIO));
+        return values.get(MIN_CLEANABLE_DIRTY_RATIO);
     }
 
     // Writes
 
     public FlushPolicy flush() {
-        return switch (text(FLUSH_POLICY)) {
+        return switch (values.get(FLUSH_POLICY)) {
             case INTERVAL -> FlushPolicy.every(number(FLUSH_INTERVAL_MS));
             case "os" -> FlushPolicy.OS;
             default -> FlushPolicy.COMMIT;
@@ -239,7 +239,7 @@ public final class TopicSettings {
 
     /** Returns the number of in-sync replicas, including the leader, below which writes are rejected. */
     public int minInSyncReplicas() {
-        return (int) number(MIN_INSYNC_REPLICAS);
+        return values.get(MIN_INSYNC_REPLICAS);
     }
 
     /** Returns the size limit of a record, measured as an uncompressed batch that contains only that record. */
@@ -260,7 +260,7 @@ public final class TopicSettings {
 
     /** Returns whether the broker replaces the timestamps of records with its own time. */
     public boolean usesLogAppendTime() {
-        return text(MESSAGE_TIMESTAMP_TYPE).equals("LogAppendTime");
+        return values.get(MESSAGE_TIMESTAMP_TYPE).equals("LogAppendTime");
     }
 
     /** Returns how far a record's timestamp may be in the future (KIP-937), or {@link #NO_LIMIT}. */
@@ -275,75 +275,60 @@ public final class TopicSettings {
 
     /** Returns the codecs that batches may use. */
     public CompressionTypes compression() {
-        return compression;
+        return values.get(COMPRESSION_TYPES);
     }
 
     /** Returns the codec for a batch that the broker builds from plain records, given its uncompressed size. */
     public Compression compressionForPlainRecords(int batchBytes) {
-        boolean skipped = batchBytes < number(COMPRESSION_THRESHOLD_BYTES) && compression.allows(Compression.NONE);
-        return skipped ? Compression.NONE : compression.closestTo(plainRecordCodec());
+        boolean skipped = batchBytes < number(COMPRESSION_THRESHOLD_BYTES)
+                && compression().allows(Compression.NONE);
+        return skipped ? Compression.NONE : compression().closestTo(plainRecordCodec());
     }
 
     private Compression plainRecordCodec() {
-        return overrides.containsKey(COMPRESSION_TYPE)
-                ? CompressionTypes.forName(text(COMPRESSION_TYPE)).orElse(Compression.NONE)
+        return values.isSet(COMPRESSION_TYPE)
+                ? CompressionTypes.forName(values.get(COMPRESSION_TYPE)).orElse(Compression.NONE)
                 : Compression.NONE;
     }
 
     /** Returns the content deduplication window, or empty if it is off. */
     public Optional<Deduplication> deduplication() {
-        if (isDefault(DEDUPLICATION_WINDOW_MS) && isDefault(DEDUPLICATION_WINDOW_RECORDS)) {
+        if (values.isDefault(DEDUPLICATION_WINDOW_MS) && values.isDefault(DEDUPLICATION_WINDOW_RECORDS)) {
             return Optional.empty();
         }
-        return Optional.of(
-                new Deduplication(override(DEDUPLICATION_WINDOW_MS).orElse(DEFAULT_DEDUPLICATION_MILLIS), (int)
-                        override(DEDUPLICATION_WINDOW_RECORDS).orElse(DEFAULT_DEDUPLICATION_RECORDS)));
+        long millis = values.get(DEDUPLICATION_WINDOW_MS).orElse(DEFAULT_DEDUPLICATION_MILLIS);
+        long records = override(DEDUPLICATION_WINDOW_RECORDS).orElse(DEFAULT_DEDUPLICATION_RECORDS);
+        return Optional.of(new Deduplication(millis, (int) records));
     }
 
     // Values
 
     /** Returns the value of a numeric setting that has a fixed default. No limit is {@link #NO_LIMIT}. */
-    public long number(TopicSetting setting) {
-        String text = text(setting);
-        return text.equals(UNLIMITED) ? NO_LIMIT : Long.parseLong(text);
+    public long number(Setting<? extends Number> setting) {
+        return values.get(setting).longValue();
     }
 
-    private OptionalLong override(TopicSetting setting) {
-        return overrides.containsKey(setting) ? OptionalLong.of(number(setting)) : OptionalLong.empty();
-    }
-
-    private String text(TopicSetting setting) {
-        return Objects.requireNonNull(valueOrNull(setting), setting.key());
-    }
-
-    private @Nullable String valueOrNull(TopicSetting setting) {
-        String value = overrides.get(setting);
-        if (value == null
-                && (setting == MESSAGE_TIMESTAMP_AFTER_MAX_MS || setting == MESSAGE_TIMESTAMP_BEFORE_MAX_MS)) {
-            value = overrides.get(MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS);
-        }
-        return value == null ? setting.defaultValue() : value;
-    }
-
-    private boolean isDefault(TopicSetting setting) {
-        return Objects.equals(valueOrNull(setting), setting.defaultValue());
+    private OptionalLong override(Setting<? extends Number> setting) {
+        return values.isSet(setting) ? OptionalLong.of(number(setting)) : OptionalLong.empty();
     }
 
     /** Returns the flush policy and the values that differ from the defaults, in the form that {@link #of} parses. */
     public NavigableMap<String, String> toMap() {
         TreeMap<String, String> all = new TreeMap<>();
-        for (TopicSetting setting : TopicSetting.values()) {
-            if (setting == COMPRESSION_TYPE ? plainRecordCodec() != Compression.NONE : !isDefault(setting)) {
-                all.put(setting.key(), text(setting));
+        for (Setting<?> setting : TopicSetting.CATALOG.all()) {
+            if (setting.equals(COMPRESSION_TYPE)
+                    ? plainRecordCodec() != Compression.NONE
+                    : !values.isDefault(setting)) {
+                all.put(setting.name(), values.text(setting));
             }
         }
-        all.put(FLUSH_POLICY.key(), text(FLUSH_POLICY));
+        all.put(FLUSH_POLICY.name(), values.get(FLUSH_POLICY));
         if (flush().when() == FlushPolicy.When.INTERVAL) {
-            all.put(FLUSH_INTERVAL_MS.key(), text(FLUSH_INTERVAL_MS));
+            all.put(FLUSH_INTERVAL_MS.name(), values.text(FLUSH_INTERVAL_MS));
         }
         deduplication().ifPresent(window -> {
-            all.put(DEDUPLICATION_WINDOW_MS.key(), Long.toString(window.windowMillis()));
-            all.put(DEDUPLICATION_WINDOW_RECORDS.key(), Integer.toString(window.windowRecords()));
+            all.put(DEDUPLICATION_WINDOW_MS.name(), Long.toString(window.windowMillis()));
+            all.put(DEDUPLICATION_WINDOW_RECORDS.name(), Integer.toString(window.windowRecords()));
         });
         return Collections.unmodifiableNavigableMap(all);
     }
@@ -353,31 +338,33 @@ public final class TopicSettings {
      *
      * @param brokerDefaults the values of the settings whose default is in the broker's configuration
      */
-    public List<Description> describe(Map<TopicSetting, Long> brokerDefaults) {
+    public List<Description> describe(Map<Setting<?>, Long> brokerDefaults) {
         Map<String, String> effective = toMap();
         List<Description> all = new ArrayList<>();
-        for (TopicSetting setting : TopicSetting.values()) {
-            String value = effective.get(setting.key());
-            if (value == null && setting != FLUSH_INTERVAL_MS) {
-                Long brokerDefault = brokerDefaults.get(setting);
-                value = brokerDefault == null ? valueOrNull(setting) : setting.normalize(brokerDefault.toString());
+        for (Setting<?> setting : TopicSetting.CATALOG.all()) {
+            String value = effective.get(setting.name());
+            Long brokerDefault = brokerDefaults.get(setting);
+            if (value == null && brokerDefault != null) {
+                value = setting.type().normalize(brokerDefault.toString());
+            } else if (value == null && setting.defaultValue() != null && !setting.equals(FLUSH_INTERVAL_MS)) {
+                value = values.text(setting);
             }
             if (value != null) {
-                all.add(new Description(setting, kafkaForm(setting, value), overrides.containsKey(setting)));
+                all.add(new Description(setting, kafkaForm(setting, value), written.containsKey(setting.name())));
             }
         }
         return all;
     }
 
     /** Keeps the order of a list and the number that was written for no limit, because tools compare the text. */
-    private String kafkaForm(TopicSetting setting, String canonical) {
-        String text = written.getOrDefault(setting.key(), canonical).strip();
-        if (setting.type() == TopicSetting.Type.LIST) {
-            return String.join(",", SettingValues.elements(text));
-        } else if (setting.type() != TopicSetting.Type.LONG) {
+    private String kafkaForm(Setting<?> setting, String canonical) {
+        String text = written.getOrDefault(setting.name(), canonical).strip();
+        if (setting.type().kind() == SettingType.Kind.LIST) {
+            return String.join(",", ListEdits.elements(text));
+        } else if (setting.type().kind() != SettingType.Kind.LONG) {
             return canonical;
         }
-        long noLimit = setting == RETENTION_MS || setting == RETENTION_BYTES ? -1 : NO_LIMIT;
+        long noLimit = setting.equals(RETENTION_MS) || setting.equals(RETENTION_BYTES) ? -1 : NO_LIMIT;
         return Long.toString(text.equals(UNLIMITED) ? noLimit : Long.parseLong(text));
     }
 

@@ -152,7 +152,7 @@ class TopicSettingsTest {
         List<TopicSettings.Description> described = settings.describe(Map.of());
         assertThat(described.stream()
                         .filter(TopicSettings.Description::isOverridden)
-                        .map(one -> one.setting().key()))
+                        .map(one -> one.setting().name()))
                 .containsExactlyInAnyOrderElementsOf(parsed(given).keySet());
         assertThat(TopicSettings.of(valuesOf(described))).isEqualTo(settings);
     }
@@ -181,7 +181,7 @@ class TopicSettingsTest {
 
     private static Map<String, String> valuesOf(List<TopicSettings.Description> described) {
         return described.stream()
-                .collect(Collectors.toMap(one -> one.setting().key(), TopicSettings.Description::value));
+                .collect(Collectors.toMap(one -> one.setting().name(), TopicSettings.Description::value));
     }
 
     @ParameterizedTest

@@ -5,6 +5,7 @@ import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
 import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.setting.Setting;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.segment.LogSettings;
@@ -98,7 +99,7 @@ public record BrokerSettings(
     }
 
     /** Returns the defaults of the topic settings that follow this broker's configuration. */
-    public Map<TopicSetting, Long> topicSettingDefaults() {
+    public Map<Setting<?>, Long> topicSettingDefaults() {
         return Map.of(
                 TopicSetting.RETENTION_MS, retention.maxAgeMillis(),
                 TopicSetting.RETENTION_BYTES, retention.maxBytes(),

@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigObject;
+import io.millrace.controller.setting.SettingType;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,11 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.BiFunction;
 
 /**
- * Typed access to the settings below {@code millrace}. A getter records an invalid value as a problem and returns a
- * safe substitute, so that the operator sees all errors at once.
+ * Access to the settings below {@code millrace}, with the types of {@link BrokerCatalog}. A getter records an invalid
+ * value as a problem and returns a safe substitute, so that the operator sees all errors at once.
  */
 final class CheckedConfig {
     private final Config all;
@@ -39,7 +39,10 @@ final class CheckedConfig {
 
     /** Returns the names of the sections within a section, sorted. */
     List<String> sections(String key) {
-        return value(key, Config::getObject, ConfigFactory.empty().root()).entrySet().stream()
+        ConfigObject empty = ConfigFactory.empty().root();
+        return get(key, HoconType.any(SettingType.Kind.STRING, "a section", empty, Config::getObject))
+                .entrySet()
+                .stream()
                 .filter(entry -> entry.getValue() instanceof ConfigObject)
                 .map(Map.Entry::getKey)
                 .sorted()
@@ -47,15 +50,15 @@ final class CheckedConfig {
     }
 
     boolean flag(String key) {
-        return value(key, Config::getBoolean, false);
+        return (Boolean) get(key);
     }
 
     String string(String key) {
-        return value(key, Config::getString, "");
+        return (String) get(key);
     }
 
     List<String> list(String key) {
-        return value(key, Config::getStringList, List.of());
+        return get(key, HoconType.LIST);
     }
 
     /** Returns a list of objects that hold secrets. A problem does not quote the value. */
@@ -91,25 +94,32 @@ final class CheckedConfig {
         });
     }
 
-    int intBetween(String key, int min, int max) {
-        int value = value(key, Config::getInt, min);
-        check(value >= min && value <= max, key, "is " + value + ", but must be between " + min + " and " + max);
-        return Math.min(Math.max(value, min), max);
+    int integer(String key) {
+        return (Integer) get(key);
     }
 
-    long bytesBetween(String key, long min, long max) {
-        long value = value(key, Config::getBytes, min);
-        check(value >= min && value <= max, key, "is " + value + " bytes, but must be between " + min + " and " + max);
-        return Math.min(Math.max(value, min), max);
+    long bytes(String key) {
+        return (Long) get(key);
     }
 
-    Duration durationBetween(String key, Duration min, Duration max) {
-        Duration value = value(key, Config::getDuration, min);
-        check(
-                value.compareTo(min) >= 0 && value.compareTo(max) <= 0,
-                key,
-                "is " + value.toMillis() + " ms, but must be between " + min.toMillis() + " and " + max.toMillis());
-        return value.compareTo(min) < 0 ? min : value.compareTo(max) > 0 ? max : value;
+    /** Returns the size of a memory pool, which must hold the largest request. */
+    long poolBytes(String key, int requestBytesMax) {
+        long bytes = bytes(key);
+        check(bytes >= requestBytesMax, key, "is less than millrace.max-request-size");
+        return bytes;
+    }
+
+    /** Returns a limit in bytes or milliseconds, which may be unlimited. */
+    long limit(String key) {
+        return (Long) get(key);
+    }
+
+    Duration duration(String key) {
+        return (Duration) get(key);
+    }
+
+    long millis(String key) {
+        return duration(key).toMillis();
     }
 
     long akkaBytes(String key) {
@@ -121,20 +131,15 @@ final class CheckedConfig {
         }
     }
 
-    private <T> T value(String key, BiFunction<Config, String, T> getter, T fallback) {
-        try {
-            return getter.apply(config, key);
-        } catch (ConfigException e) {
-            problem(key, "cannot be read: " + reasonIn(e));
-            return fallback;
-        }
+    /** The settings of a named listener have the same types as those in the section {@code client}. */
+    private Object get(String key) {
+        String name = key.startsWith("listeners.") ? "client" + key.substring(key.lastIndexOf('.')) : key;
+        return get(key, (HoconType<?>) BrokerCatalog.SETTINGS.named(name).type());
     }
 
-    /** Returns the exception's message without the leading origin, which {@code problem} adds itself. */
-    private static String reasonIn(ConfigException e) {
-        String message = String.valueOf(e.getMessage());
-        String origin = e.origin() == null ? "" : e.origin().description() + ": ";
-        return message.startsWith(origin) ? message.substring(origin.length()) : message;
+    /** Reads a value with a type that the catalog cannot supply, such as a range that depends on another setting. */
+    <T> T get(String key, HoconType<T> type) {
+        return type.read(config, key, problem -> problem(key, problem));
     }
 
     void check(boolean valid, String key, String problem) {

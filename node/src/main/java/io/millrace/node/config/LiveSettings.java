@@ -6,12 +6,12 @@ import com.typesafe.config.ConfigValueFactory;
 import io.millrace.controller.config.BrokerConfiguration;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.DynamicSettings;
+import io.millrace.controller.setting.Setting;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -35,47 +35,8 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     static final String ORIGIN = "dynamic, for ";
 
     /** The keys of the dynamic settings, relative to {@link #ROOT}. All other settings need a restart. */
-    private static final NavigableSet<String> LIVE = new TreeSet<>(Set.of(
-            "auto-create-topics",
-            "capacity-percent",
-            "client.response-memory",
-            "client.connection-bytes",
-            "client.pending-bytes",
-            "client.pending-requests",
-            "cluster.quorum-size",
-            "compression.threshold",
-            "compression.type",
-            "deduplication",
-            "default-partitions",
-            "flush-interval",
-            "follower-read",
-            "leader-balance.cycle-interval",
-            "leader-balance.enabled",
-            "leader-balance.transfers-per-cycle",
-            "leader-balance.settle-time",
-            "leader-balance.cooldown",
-            "leader-balance.threshold-percent",
-            "max-message-size",
-            "max-storage-size",
-            "reassignment.throttle",
-            "reassignment.max-per-broker",
-            "partition.producer-expiry",
-            "replica-rebalance",
-            "replica-replacement-delay",
-            "retention-time"));
-
-    /** The dynamic settings that the controller uses. */
-    private static final Set<String> CONTROLLER_KEYS = Set.of(
-            "cluster.quorum-size",
-            "leader-balance.cycle-interval",
-            "leader-balance.enabled",
-            "leader-balance.transfers-per-cycle",
-            "leader-balance.settle-time",
-            "leader-balance.cooldown",
-            "leader-balance.threshold-percent",
-            "reassignment.max-per-broker",
-            "replica-rebalance",
-            "replica-replacement-delay");
+    private static final NavigableSet<String> LIVE =
+            new TreeSet<>(BrokerCatalog.SETTINGS.namesExcept(Setting.Scope.STATIC));
 
     private record State(DynamicSettings overrides, BrokerSettings settings) {}
 
@@ -199,7 +160,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
 
     @Override
     public boolean isControllerSetting(String name) {
-        return CONTROLLER_KEYS.contains(name);
+        return LIVE.contains(name) && BrokerCatalog.SETTINGS.named(name).scope() == Setting.Scope.CONTROLLER;
     }
 
     @Override

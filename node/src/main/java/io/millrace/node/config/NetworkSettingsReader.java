@@ -13,9 +13,7 @@ import java.util.TreeSet;
 
 /** The reader of the sections {@code cluster}, {@code client}, {@code listeners} and {@code http}. */
 final class NetworkSettingsReader {
-    static final int BROKER_ID_MAX = 1_000_000;
 
-    private static final int KIB = 1024;
     private static final int LISTENERS_MAX = 16;
     private static final String HOST_RULE = "a host is an IP address or a name of letters, digits, hyphens and dots";
 
@@ -49,7 +47,7 @@ final class NetworkSettingsReader {
             try {
                 int voter = Integer.parseInt(text);
                 config.check(
-                        voter >= 0 && voter <= BROKER_ID_MAX,
+                        voter >= 0 && voter <= BrokerCatalog.BROKER_ID_MAX,
                         "cluster.metadata-voters",
                         "contains " + voter + ", which is not a valid broker id");
                 voters.add(voter);
@@ -74,12 +72,12 @@ final class NetworkSettingsReader {
                 "is " + address.host() + ", which other brokers cannot connect to; use this machine's address here,"
                         + " and the wildcard in millrace.cluster.bind-host");
         String bindHost = host("cluster.bind-host");
-        int bindPort = config.intBetween("cluster.bind-port", 0, 65_535);
+        int bindPort = config.integer("cluster.bind-port");
         HostPort bind =
                 new HostPort(bindHost.isEmpty() ? address.host() : bindHost, bindPort == 0 ? address.port() : bindPort);
-        int replicationPort = config.intBetween("cluster.replication-port", 1, 65_535);
-        int bindReplicationPort = config.intBetween("cluster.bind-replication-port", 0, 65_535);
-        long receiveBytes = config.bytesBetween("cluster.receive-memory", KIB, 1L << 40);
+        int replicationPort = config.integer("cluster.replication-port");
+        int bindReplicationPort = config.integer("cluster.bind-replication-port");
+        long receiveBytes = config.bytes("cluster.receive-memory");
         config.check(
                 receiveBytes >= frameBytes,
                 "cluster.receive-memory",
@@ -91,14 +89,14 @@ final class NetworkSettingsReader {
                 replicationPort,
                 bindReplicationPort == 0 ? replicationPort : bindReplicationPort,
                 receiveBytes,
-                receiveTimeout("cluster"),
+                config.duration("cluster.receive-timeout"),
                 seeds,
                 seedsDns,
                 voters,
-                config.durationBetween("cluster.bootstrap-delay", Duration.ZERO, Duration.ofMinutes(10)),
-                config.durationBetween("cluster.peer-timeout", Duration.ofMillis(500), Duration.ofMinutes(1)),
-                config.durationBetween("cluster.rejoin-delay", Duration.ofSeconds(5), Duration.ofDays(3_650)),
-                config.bytesBetween("cluster.metadata-log-size", 4 * KIB, 1L << 30));
+                config.duration("cluster.bootstrap-delay"),
+                config.duration("cluster.peer-timeout"),
+                config.duration("cluster.rejoin-delay"),
+                config.bytes("cluster.metadata-log-size"));
     }
 
     private Optional<BrokerSettings.SeedsDns> seedsDns() {
@@ -139,30 +137,18 @@ final class NetworkSettingsReader {
                 "is " + host + ", which other machines cannot connect to; set millrace." + section
                         + ".advertised-host to this machine's address");
         String portKey = section + ".advertised-port";
-        int port = config.has(portKey) ? config.intBetween(portKey, 0, 65_535) : 0;
+        int port = config.has(portKey) ? config.integer(portKey) : 0;
         return new HostPort(host, port == 0 ? address.port() : port);
     }
 
     BrokerSettings.ClientListener clientListener(int requestBytesMax) {
         HostPort address = hostPort("client");
-        Duration timeout =
-                config.durationBetween("client.request-timeout", Duration.ofMillis(100), Duration.ofMinutes(5));
-        Duration timeoutMax =
-                config.durationBetween("client.request-timeout-max", Duration.ofMillis(100), Duration.ofMinutes(60));
+        Duration timeout = config.duration("client.request-timeout");
+        Duration timeoutMax = config.duration("client.request-timeout-max");
         config.check(
                 timeoutMax.compareTo(timeout) >= 0,
                 "client.request-timeout-max",
                 "is less than millrace.client.request-timeout");
-        long pendingBytes = config.bytesBetween("client.pending-bytes", KIB, 1L << 40);
-        config.check(pendingBytes >= requestBytesMax, "client.pending-bytes", "is less than millrace.max-request-size");
-        long connectionBytes = config.bytesBetween("client.connection-bytes", KIB, 1L << 40);
-        config.check(
-                connectionBytes >= requestBytesMax,
-                "client.connection-bytes",
-                "is less than millrace.max-request-size");
-        long responseBytes = config.bytesBetween("client.response-memory", KIB, 1L << 40);
-        config.check(
-                responseBytes >= requestBytesMax, "client.response-memory", "is less than millrace.max-request-size");
         return new BrokerSettings.ClientListener(
                 address,
                 advertised("client", address),
@@ -170,12 +156,12 @@ final class NetworkSettingsReader {
                 clientPortLimits(requestBytesMax),
                 timeout,
                 timeoutMax,
-                config.intBetween("client.max-in-flight-requests", 1, 100_000),
-                pendingBytes,
-                connectionBytes,
-                responseBytes,
-                config.intBetween("client.pending-requests", 1, 10_000_000),
-                config.intBetween("client.routers", 1, 256));
+                config.integer("client.max-in-flight-requests"),
+                config.poolBytes("client.pending-bytes", requestBytesMax),
+                config.poolBytes("client.connection-bytes", requestBytesMax),
+                config.poolBytes("client.response-memory", requestBytesMax),
+                config.integer("client.pending-requests"),
+                config.integer("client.routers"));
     }
 
     private List<NamedListener> namedListeners(String defaultHost) {
@@ -199,15 +185,15 @@ final class NetworkSettingsReader {
         String host = host(section + ".host");
         String portKey = section + ".port";
         config.check(config.has(portKey), portKey, "is required; give each listener a port of its own");
-        HostPort address = new HostPort(
-                host.isEmpty() ? defaultHost : host, config.has(portKey) ? config.intBetween(portKey, 1, 65_535) : 1);
+        HostPort address =
+                new HostPort(host.isEmpty() ? defaultHost : host, config.has(portKey) ? config.integer(portKey) : 1);
         return new NamedListener(name, address, advertised(section, address), security(section + ".security-protocol"));
     }
 
     private ListenerSecurity security(String key) {
         boolean secure = config.flag("security.enabled");
         ListenerSecurity security = secure ? ListenerSecurity.SASL_SSL : ListenerSecurity.PLAINTEXT;
-        String text = config.has(key) ? config.string(key) : security.name();
+        String text = config.has(key) ? config.get(key, HoconType.TEXT) : security.name();
         try {
             security = ListenerSecurity.valueOf(text.toUpperCase(Locale.ROOT));
         } catch (IllegalArgumentException e) {
@@ -222,19 +208,12 @@ final class NetworkSettingsReader {
     }
 
     private BrokerSettings.PortLimits clientPortLimits(int requestBytesMax) {
-        long receiveBytes = config.bytesBetween("client.receive-memory", KIB, 1L << 40);
-        config.check(
-                receiveBytes >= requestBytesMax, "client.receive-memory", "is less than millrace.max-request-size");
         return new BrokerSettings.PortLimits(
-                config.intBetween("client.max-connections", 1, 10_000_000),
-                config.intBetween("client.max-connections-per-address", 1, 10_000_000),
-                config.durationBetween("client.idle-timeout", Duration.ofMillis(100), Duration.ofDays(365)),
-                receiveTimeout("client"),
-                receiveBytes);
-    }
-
-    private Duration receiveTimeout(String section) {
-        return config.durationBetween(section + ".receive-timeout", Duration.ofMillis(100), Duration.ofHours(1));
+                config.integer("client.max-connections"),
+                config.integer("client.max-connections-per-address"),
+                config.duration("client.idle-timeout"),
+                config.duration("client.receive-timeout"),
+                config.poolBytes("client.receive-memory", requestBytesMax));
     }
 
     BrokerSettings.Http http(BrokerSettings.Cluster cluster) {
@@ -272,7 +251,7 @@ final class NetworkSettingsReader {
     private HostPort hostPort(String section) {
         String host = host(section + ".host");
         config.check(!host.isEmpty(), section + ".host", "is empty");
-        return new HostPort(host, config.intBetween(section + ".port", 1, 65_535));
+        return new HostPort(host, config.integer(section + ".port"));
     }
 
     /** Returns a host setting, which may be empty, without the brackets of an IPv6 address. */

@@ -79,8 +79,8 @@ final class SecuritySettingsReader {
                 requiredFile("security.tls.key"),
                 requiredFile("security.tls.ca"),
                 file("security.tls.client-ca"),
-                config.durationBetween("security.tls.reload-interval", Duration.ofMillis(100), Duration.ofDays(1)),
-                config.durationBetween("security.tls.expiry-warning", Duration.ZERO, Duration.ofDays(3650)));
+                config.duration("security.tls.reload-interval"),
+                config.duration("security.tls.expiry-warning"));
     }
 
     private Path requiredFile(String key) {
@@ -189,7 +189,7 @@ final class SecuritySettingsReader {
             config.check(!config.string(key).isEmpty(), key, "is empty, but bearer tokens require it");
         }
         String claim = config.string("security.oauth.principal-claim");
-        Duration skew = config.durationBetween("security.oauth.clock-skew", Duration.ZERO, Duration.ofMinutes(10));
+        Duration skew = config.duration("security.oauth.clock-skew");
         Optional<URI> jwks = jwksUrl(url);
         config.check(
                 url.isEmpty() || jwks.isPresent(),

@@ -1,11 +1,13 @@
 package io.millrace.node.config;
 
+import static io.millrace.node.config.BrokerCatalog.KIB;
+import static io.millrace.node.config.BrokerCatalog.MIB;
+
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
-import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.metadata.TopicSettings.PlainRecordCompression;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.CacheBudget;
@@ -15,24 +17,18 @@ import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
-import io.millrace.protocol.record.RecordBatch;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
-import java.util.function.LongSupplier;
 
 /** The converter from a {@link Config} to {@link BrokerSettings}. It reports all invalid values at once. */
 final class SettingsReader {
-    private static final int KIB = 1024;
-    private static final int MIB = 1024 * KIB;
     /** The space in an inter-broker frame that is not records: envelope, entry header, term and indexes. */
     private static final int FRAME_OVERHEAD = 64 * KIB;
 
-    private static final Duration RETENTION_MAX = Duration.ofDays(100 * 365);
     /** The number of report intervals after which a broker's load report is stale. Reports may arrive late. */
     private static final int REPORTS_MISSED_MAX = 4;
 
@@ -53,10 +49,10 @@ final class SettingsReader {
 
     private BrokerSettings read() {
         int problemsBefore = config.problems().size();
-        int brokerId = config.intBetween("broker-id", 0, NetworkSettingsReader.BROKER_ID_MAX);
+        int brokerId = config.integer("broker-id");
         boolean brokerIdValid = config.problems().size() == problemsBefore;
-        int messageBytesMax = (int) config.bytesBetween("max-message-size", KIB, 64 * MIB);
-        int requestBytesMax = (int) config.bytesBetween("max-request-size", KIB, 63 * MIB); // Clients accept 64 MiB.
+        int messageBytesMax = (int) config.bytes("max-message-size");
+        int requestBytesMax = (int) config.bytes("max-request-size");
         config.check(
                 requestBytesMax / KIB >= messageBytesMax / KIB, // The default is 12 bytes above 1 MiB.
                 "max-request-size",
@@ -73,62 +69,54 @@ final class SettingsReader {
         BrokerSettings settings = new BrokerSettings(
                 brokerId,
                 Optional.of(config.string("rack")).filter(rack -> !rack.isEmpty()),
-                config.intBetween("capacity-percent", 1, 100_000) / 100.0,
+                config.integer("capacity-percent") / 100.0,
                 dataDir,
-                new DiskReserve(config.bytesBetween("disk-reserve", 0, 1L << 60)),
-                config.bytesBetween("scrub-rate", 0, 1L << 40),
-                config.durationBetween("scrub-interval", Duration.ofMillis(1), Duration.ofDays(365)),
+                new DiskReserve(config.bytes("disk-reserve")),
+                config.bytes("scrub-rate"),
+                config.duration("scrub-interval"),
                 new CompactionScheduler.Settings(
-                        config.bytesBetween("compaction.key-table-size", 1 << 10, 1 << 30),
-                        config.bytesBetween("compaction.throttle", 1 << 10, 1L << 40)),
+                        config.bytes("compaction.key-table-size"), config.bytes("compaction.throttle")),
                 config.path("log-file"),
-                logFormat(),
+                config.string("log-format").equals("json")
+                        ? BrokerSettings.LogFormat.JSON
+                        : BrokerSettings.LogFormat.TEXT,
                 cluster,
                 clientListener,
                 http,
                 new SecuritySettingsReader(config).read(),
                 messageBytesMax,
                 requestBytesMax,
-                (int) config.bytesBetween("max-decompressed-size", 64 * KIB, RecordBatch.DECOMPRESSED_BYTES_MAX),
-                LogSettings.DEFAULT.withSegmentBytes(config.bytesBetween("segment-size", 64 * KIB, 1L << 30)),
+                (int) config.bytes("max-decompressed-size"),
+                LogSettings.DEFAULT.withSegmentBytes(config.bytes("segment-size")),
                 new CacheBudget.Limits(
-                        config.bytesBetween("partition.cache-size", 0, 1L << 30),
-                        Runtime.getRuntime().maxMemory() / 100 * config.intBetween("cache-heap-percent", 0, 90)),
+                        config.bytes("partition.cache-size"),
+                        Runtime.getRuntime().maxMemory() / 100 * config.integer("cache-heap-percent")),
                 raft(frameBytes),
                 partition(requestBytesMax, frameBytes),
-                new Retention(
-                        limited("retention-time", () -> config.durationBetween(
-                                        "retention-time", Duration.ofMillis(1), RETENTION_MAX)
-                                .toMillis()),
-                        limited("max-storage-size", () -> config.bytesBetween("max-storage-size", 1, 1L << 53))),
+                new Retention(config.limit("retention-time"), config.limit("max-storage-size")),
                 topicDefaults(),
-                config.intBetween("default-partitions", 1, 1_000),
+                config.integer("default-partitions"),
                 config.flag("auto-create-topics"),
-                config.durationBetween("cleanup-interval", Duration.ofSeconds(1), Duration.ofDays(1)),
-                config.durationBetween("groups.offsets-retention", Duration.ofMinutes(1), Duration.ofDays(3650)),
+                config.duration("cleanup-interval"),
+                config.duration("groups.offsets-retention"),
                 kafkaConsumers(),
-                config.durationBetween("groups.initial-rebalance-delay", Duration.ZERO, Duration.ofMinutes(1)),
+                config.duration("groups.initial-rebalance-delay"),
                 new BrokerSettings.Transactions(
-                        config.durationBetween("transactions.max-timeout", Duration.ofSeconds(1), Duration.ofHours(12)),
-                        config.durationBetween(
-                                "transactions.id-expiration", Duration.ofMinutes(1), Duration.ofDays(3650)),
-                        config.durationBetween(
-                                "transactions.orphan-check-interval", Duration.ofMillis(10), Duration.ofHours(1))),
+                        config.duration("transactions.max-timeout"),
+                        config.duration("transactions.id-expiration"),
+                        config.duration("transactions.orphan-check-interval")),
                 new BrokerSettings.Scheduling(
-                        config.intBetween("scheduler.max-pending", 1, 100_000_000),
-                        config.durationBetween(
-                                "scheduler.cleanup-interval", Duration.ofMillis(100), Duration.ofHours(1))),
+                        config.integer("scheduler.max-pending"), config.duration("scheduler.cleanup-interval")),
                 tracing(),
                 leaderBalance(),
                 config.flag("follower-read"),
-                config.intBetween("metrics.topics-max", 0, 100_000),
-                config.durationBetween("shutdown-timeout", Duration.ofSeconds(1), Duration.ofMinutes(10)),
+                config.integer("metrics.topics-max"),
+                config.duration("shutdown-timeout"),
                 new ControllerSettings.ReassignmentSettings(
                         ControllerSettings.DEFAULT.reassignments().checkInterval(),
-                        config.intBetween("reassignment.max-per-broker", 1, 1_000),
-                        config.durationBetween(
-                                "replica-replacement-delay", Duration.ofSeconds(1), Duration.ofDays(365)),
-                        isAutomatic("replica-rebalance"),
+                        config.integer("reassignment.max-per-broker"),
+                        config.duration("replica-replacement-delay"),
+                        config.string("replica-rebalance").equals("auto"),
                         quorumSize()),
                 reassignmentThrottle(),
                 ConfigFactory.empty());
@@ -146,9 +134,9 @@ final class SettingsReader {
                 config.flag("tracing.enabled"),
                 endpoint,
                 config.string("tracing.service-name"),
-                config.durationBetween("tracing.export-interval", Duration.ofMillis(10), Duration.ofMinutes(1)),
-                config.intBetween("tracing.max-queued-spans", 16, 1_000_000),
-                config.intBetween("tracing.max-records-per-write", 1, 1_000));
+                config.duration("tracing.export-interval"),
+                config.integer("tracing.max-queued-spans"),
+                config.integer("tracing.max-records-per-write"));
     }
 
     private static boolean isHttpUrl(String text) {
@@ -160,84 +148,58 @@ final class SettingsReader {
     }
 
     private int quorumSize() {
-        int size = config.intBetween("cluster.quorum-size", 1, 5);
+        int size = config.integer("cluster.quorum-size");
         config.check(size % 2 == 1, "cluster.quorum-size", "is " + size + ", but must be 1, 3 or 5");
         return size | 1;
     }
 
     private long reassignmentThrottle() {
-        long bytesPerSecond = config.bytesBetween("reassignment.throttle", 0, Long.MAX_VALUE);
+        long bytesPerSecond = config.bytes("reassignment.throttle");
         // At a lower rate, new replicas might never catch up.
         return bytesPerSecond == 0 ? 0 : Math.min(Math.max(bytesPerSecond, MIB), 1L << 40);
     }
 
-    private boolean isAutomatic(String key) {
-        String mode = config.string(key);
-        config.check(
-                mode.equals("manual") || mode.equals("auto"), key, "is '" + mode + "', but must be manual or auto");
-        return mode.equals("auto");
-    }
-
     private BrokerSettings.KafkaConsumers kafkaConsumers() {
-        Duration session = config.durationBetween(
-                "groups.consumer.session-timeout", Duration.ofSeconds(1), Duration.ofMinutes(30));
-        Duration classicMin =
-                config.durationBetween("groups.min-session-timeout", Duration.ofMillis(100), Duration.ofMinutes(30));
+        Duration session = config.duration("groups.consumer.session-timeout");
+        Duration classicMin = config.duration("groups.min-session-timeout");
         return new BrokerSettings.KafkaConsumers(
                 session,
-                config.durationBetween(
-                        "groups.consumer.heartbeat-interval", Duration.ofMillis(10), session.dividedBy(2)),
+                config.get(
+                        "groups.consumer.heartbeat-interval",
+                        HoconType.durations(Duration.ofMillis(10), session.dividedBy(2))),
                 classicMin,
-                config.durationBetween("groups.max-session-timeout", classicMin, Duration.ofDays(1)));
+                config.get("groups.max-session-timeout", HoconType.durations(classicMin, Duration.ofDays(1))));
     }
 
     private BrokerSettings.LeaderBalance leaderBalance() {
-        Duration report =
-                config.durationBetween("leader-balance.report-interval", Duration.ofMillis(100), Duration.ofMinutes(5));
-        Duration cycle =
-                config.durationBetween("leader-balance.cycle-interval", Duration.ofMillis(100), Duration.ofHours(1));
+        Duration report = config.duration("leader-balance.report-interval");
+        Duration cycle = config.duration("leader-balance.cycle-interval");
         BalancerSettings balancer = new BalancerSettings(
-                config.intBetween("leader-balance.threshold-percent", 1, 1_000) / 100.0,
-                config.intBetween("leader-balance.transfers-per-cycle", 1, 10_000),
-                config.durationBetween("leader-balance.settle-time", Duration.ZERO, Duration.ofDays(1))
-                        .toMillis(),
-                config.durationBetween("leader-balance.cooldown", Duration.ZERO, Duration.ofDays(1))
-                        .toMillis(),
+                config.integer("leader-balance.threshold-percent") / 100.0,
+                config.integer("leader-balance.transfers-per-cycle"),
+                config.millis("leader-balance.settle-time"),
+                config.millis("leader-balance.cooldown"),
                 REPORTS_MISSED_MAX * report.toMillis());
         return new BrokerSettings.LeaderBalance(
                 report, cycle, config.flag("leader-balance.enabled") ? Optional.of(balancer) : Optional.empty());
     }
 
     private RaftSettings raft(long frameBytes) {
-        long heartbeat = config.durationBetween("raft.heartbeat-interval", Duration.ofMillis(1), Duration.ofSeconds(60))
-                .toMillis();
-        long electionMin = config.durationBetween(
-                        "raft.election-timeout-min", Duration.ofMillis(1), Duration.ofMinutes(5))
-                .toMillis();
-        long electionMax = config.durationBetween(
-                        "raft.election-timeout-max", Duration.ofMillis(1), Duration.ofMinutes(5))
-                .toMillis();
-        long notice = config.durationBetween("raft.commit-notice-delay", Duration.ZERO, Duration.ofSeconds(10))
-                .toMillis();
-        int append = (int) config.bytesBetween("raft.append-size", KIB, 64 * MIB);
-        int inflight = (int) config.bytesBetween("raft.inflight-bytes", KIB, 1L << 30);
-        int messages = config.intBetween("raft.inflight-messages", 1, 100_000);
-        long quiesce = config.durationBetween("raft.quiesce-after", Duration.ZERO, Duration.ofDays(36_500))
-                .toMillis();
-        long leaderSilenceTimeout = config.durationBetween(
-                        "raft.leader-silence-timeout", Duration.ZERO, Duration.ofMinutes(5))
-                .toMillis();
+        long heartbeat = config.millis("raft.heartbeat-interval");
+        long electionMin = config.millis("raft.election-timeout-min");
+        long electionMax = config.millis("raft.election-timeout-max");
+        long notice = config.millis("raft.commit-notice-delay");
+        int append = bytesWithinFrame("raft.append-size", frameBytes);
+        int inflight = (int) config.bytes("raft.inflight-bytes");
+        int messages = config.integer("raft.inflight-messages");
+        long quiesce = config.millis("raft.quiesce-after");
+        long leaderSilenceTimeout = config.millis("raft.leader-silence-timeout");
         boolean ordered = heartbeat < electionMin && electionMin <= electionMax;
         config.check(
                 ordered,
                 "raft.election-timeout-min",
                 "must be greater than millrace.raft.heartbeat-interval and at most"
                         + " millrace.raft.election-timeout-max");
-        config.check(
-                append + FRAME_OVERHEAD <= frameBytes,
-                "raft.append-size",
-                "must be at least 64 KiB less than akka.remote.artery.advanced.maximum-frame-size, which is "
-                        + frameBytes + " bytes");
         return ordered
                 ? new RaftSettings(heartbeat, electionMin, electionMax, notice, append, inflight, messages)
                         .withQuiesceAfterMillis(quiesce)
@@ -246,58 +208,34 @@ final class SettingsReader {
     }
 
     private PartitionSettings partition(int requestBytesMax, long frameBytes) {
-        int queue = (int) config.bytesBetween("partition.queue-bytes", KIB, 1L << 30);
-        config.check(queue >= requestBytesMax, "partition.queue-bytes", "is less than millrace.max-request-size");
-        int proposal = (int) config.bytesBetween("partition.proposal-size", KIB, 64 * MIB);
-        config.check(
-                proposal + FRAME_OVERHEAD <= frameBytes,
-                "partition.proposal-size",
-                "must be at least 64 KiB less than akka.remote.artery.advanced.maximum-frame-size, which is "
-                        + frameBytes + " bytes");
-        int fetch = (int) config.bytesBetween("partition.fetch-size", KIB, 64 * MIB);
-        config.check(
-                fetch + FRAME_OVERHEAD <= frameBytes,
-                "partition.fetch-size",
-                "must be at least 64 KiB less than akka.remote.artery.advanced.maximum-frame-size, which is "
-                        + frameBytes + " bytes");
         return new PartitionSettings(
-                queue,
-                proposal,
-                config.intBetween("partition.proposals-inflight", 1, 10_000),
-                config.intBetween("partition.max-delayed-fetches", 1, 10_000_000),
-                fetch,
-                config.durationBetween("partition.producer-expiry", Duration.ofMinutes(1), Duration.ofDays(3_650))
-                        .toMillis(),
-                config.intBetween("partition.proposal-requests", 1, 100_000),
-                config.durationBetween("partition.linger", Duration.ZERO, Duration.ofSeconds(1))
-                        .toMillis());
+                (int) config.poolBytes("partition.queue-bytes", requestBytesMax),
+                bytesWithinFrame("partition.proposal-size", frameBytes),
+                config.integer("partition.proposals-inflight"),
+                config.integer("partition.max-delayed-fetches"),
+                bytesWithinFrame("partition.fetch-size", frameBytes),
+                config.millis("partition.producer-expiry"),
+                config.integer("partition.proposal-requests"),
+                config.millis("partition.linger"));
     }
 
-    private BrokerSettings.LogFormat logFormat() {
-        String format = config.string("log-format");
+    private int bytesWithinFrame(String key, long frameBytes) {
+        int bytes = (int) config.bytes(key);
         config.check(
-                Set.of("text", "json").contains(format), "log-format", "is '" + format + "', but must be text or json");
-        return format.equals("json") ? BrokerSettings.LogFormat.JSON : BrokerSettings.LogFormat.TEXT;
-    }
-
-    private long limited(String key, LongSupplier limit) {
-        return List.of("unlimited", "-1", Long.toString(Long.MAX_VALUE)).contains(config.string(key))
-                ? Retention.UNLIMITED
-                : limit.getAsLong();
+                bytes + FRAME_OVERHEAD <= frameBytes,
+                key,
+                "must be at least 64 KiB less than akka.remote.artery.advanced.maximum-frame-size, which is "
+                        + frameBytes + " bytes");
+        return bytes;
     }
 
     private TopicDefaults topicDefaults() {
-        Duration flushInterval = config.durationBetween(
-                "flush-interval", Duration.ZERO, Duration.ofMillis(TopicSettings.FLUSH_INTERVAL_MAX));
-        String name = config.string("compression.type");
-        Optional<Compression> type = CompressionTypes.forName(name);
-        config.check(
-                type.isPresent(), "compression.type", "is '" + name + "', but must be one of " + CompressionTypes.ANY);
-        int threshold =
-                (int) config.bytesBetween("compression.threshold", 0, PlainRecordCompression.THRESHOLD_BYTES_MAX);
         return new TopicDefaults(
-                flushInterval.toMillis(),
-                new PlainRecordCompression(type.orElse(Compression.NONE), threshold),
+                config.millis("flush-interval"),
+                new PlainRecordCompression(
+                        CompressionTypes.forName(config.string("compression.type"))
+                                .orElse(Compression.NONE),
+                        (int) config.bytes("compression.threshold")),
                 config.flag("deduplication"));
     }
 }

@@ -6,7 +6,7 @@
  *        │
  *  SettingsLoader   merges the sources into one Config that tracks each value's origin
  *        │
- *  SettingsReader   validates each value and collects all errors, with NetworkSettingsReader and CheckedConfig
+ *  SettingsReader   validates each value with its type in BrokerCatalog, checks combinations, and collects all errors
  *        │
  *  BrokerSettings   immutable and valid; AkkaOverlay derives Akka's settings from it
  * </pre>

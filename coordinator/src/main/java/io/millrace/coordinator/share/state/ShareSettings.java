@@ -1,10 +1,18 @@
 package io.millrace.coordinator.share.state;
 
+import static io.millrace.controller.setting.TextType.oneOf;
+import static io.millrace.controller.setting.TextType.wholeNumbers;
+
+import io.millrace.controller.setting.Setting;
+import io.millrace.controller.setting.SettingCatalog;
+import io.millrace.controller.setting.SettingType;
+import io.millrace.controller.setting.TextType;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.net.ClientText;
 import java.time.Duration;
 import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -13,9 +21,10 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a share group. {@code docs/guides/queues.md} describes them.
+ * The settings of a share group. {@code docs/reference/share-group-settings.md} is generated from their definitions.
  *
  * @param values all settings by name, including defaults
  * @param startPosition the position in a new topic, as a constant of {@link ShareEffect}
@@ -51,31 +60,106 @@ public record ShareSettings(
     private static final String BY_DURATION = "by_duration:";
 
     private static final long DAY_MILLIS = 86_400_000;
-    private static final Map<String, String> DEFAULTS = Map.ofEntries(
-            Map.entry("defaults", "millrace"),
-            Map.entry("ordering", "none"),
-            Map.entry("isolation.level", "read_committed"),
-            Map.entry("dead.letters", "true"),
-            Map.entry("lease.renewable", "true"),
-            Map.entry("partition.max.leases", "20000"),
-            Map.entry("session.timeout.ms", "45000"),
-            Map.entry("heartbeat.interval.ms", "5000"),
-            Map.entry("auto.offset.reset", "earliest"),
-            Map.entry(FILTER, ""),
-            Map.entry("lease.ms", "30000"),
-            Map.entry("max.retries", "3"),
-            Map.entry("retry.backoff.ms", "1000"),
-            Map.entry("retry.backoff.max.ms", "30000"),
-            Map.entry("ttl.ms", "0"),
-            Map.entry("circuit.breaker.failure.percent", "0"),
-            Map.entry("circuit.breaker.pause.ms", "30000"));
+
+    private static final TextType<Boolean> FLAG =
+            oneOf("false", "true").map(SettingType.Kind.BOOLEAN, Boolean::valueOf);
+    private static final TextType<String> POSITION = TextType.of(
+            SettingType.Kind.STRING,
+            "earliest, latest, or a duration such as by_duration:PT1H",
+            text -> text.matches("earliest|latest") || durationMillis(text).isPresent()
+                    ? Optional.of(text)
+                    : Optional.empty());
+
+    private static final List<Setting<?>> DEFINED = new ArrayList<>();
+    private static final Setting<String> DEFAULTS =
+            define("defaults", null, oneOf("millrace", "kafka"), "millrace", "Which defaults the other settings have.");
+    private static final Setting<String> ORDERING =
+            define("ordering", null, oneOf("none", "key"), "none", "Whether each key is delivered in order.");
+    private static final Setting<String> START = define(
+            "auto.offset.reset", "share.auto.offset.reset", POSITION, "earliest", "Where the group starts in a topic.");
+    private static final Setting<String> ISOLATION = define(
+            "isolation.level",
+            "share.isolation.level",
+            oneOf("read_uncommitted", "read_committed"),
+            "read_committed",
+            "Which messages are delivered. After a change, aborted messages that were read ahead count as LOST.");
+    private static final Setting<Boolean> DEAD_LETTERS =
+            define("dead.letters", null, FLAG, "true", "With false, dead letters are discarded.");
+    private static final Setting<Boolean> RENEWABLE = define(
+            "lease.renewable",
+            "share.renew.acknowledge.enable",
+            FLAG,
+            "true",
+            "Whether Kafka consumers may renew leases.");
+    private static final Setting<Long> LEASES_MAX = define(
+            "partition.max.leases",
+            "share.partition.max.record.locks",
+            wholeNumbers(1, 20_000),
+            "20000",
+            "The most leases in one partition.");
+    private static final Setting<Long> SESSION = define(
+            "session.timeout.ms",
+            "share.session.timeout.ms",
+            wholeNumbers(20_000, 3_600_000),
+            "45000",
+            "How long a silent member stays in the group.");
+    private static final Setting<Long> HEARTBEAT = define(
+            "heartbeat.interval.ms",
+            "share.heartbeat.interval.ms",
+            wholeNumbers(100, 15_000),
+            "5000",
+            "The heartbeat interval of Kafka consumers.");
+    private static final Setting<String> EXPRESSION =
+            define(FILTER, null, TextType.TEXT, "", "Selects messages. A change does not affect those read ahead.");
+    private static final Setting<Long> LEASE = define(
+            "lease.ms",
+            "share.record.lock.duration.ms",
+            wholeNumbers(100, DAY_MILLIS / 2),
+            "30000",
+            "The duration of a lease. Automatic renewal needs 1000 or more.");
+    private static final Setting<Long> RETRIES = define(
+            "max.retries",
+            "share.delivery.count.limit",
+            wholeNumbers(0, 1_000_000),
+            "3",
+            "The number of deliveries after the first. Kafka's config also counts the first.");
+    private static final Setting<Long> BACKOFF = define(
+            "retry.backoff.ms",
+            null,
+            wholeNumbers(0, DAY_MILLIS),
+            "1000",
+            "The delay before the first retry. It doubles with each retry.");
+    private static final Setting<Long> BACKOFF_MAX =
+            define("retry.backoff.max.ms", null, wholeNumbers(0, DAY_MILLIS), "30000", "The longest backoff.");
+    private static final Setting<Long> TTL = define(
+            "ttl.ms",
+            null,
+            wholeNumbers(0, 3_650 * DAY_MILLIS),
+            "0",
+            "The age, from the record's timestamp, at which a message becomes a dead letter. 0 turns it off.");
+    private static final Setting<Long> BREAKER_PERCENT = define(
+            "circuit.breaker.failure.percent",
+            null,
+            wholeNumbers(0, 100),
+            "0",
+            "The share of failures in the last 20 outcomes that pauses the group. 0 turns it off.");
+    private static final Setting<Long> BREAKER_PAUSE = define(
+            "circuit.breaker.pause.ms",
+            null,
+            wholeNumbers(100, DAY_MILLIS),
+            "30000",
+            "The interval between probes while the group is paused.");
+
+    /** Must come after the definitions. */
+    public static final SettingCatalog CATALOG = new SettingCatalog("share group", DEFINED);
+
     private static final Map<String, String> KAFKA_DEFAULTS = Map.of(
-            "auto.offset.reset", "latest",
-            "isolation.level", "read_uncommitted",
-            "dead.letters", "false",
-            "partition.max.leases", "2000",
-            "max.retries", "4",
-            "retry.backoff.ms", "0");
+            START.name(), "latest",
+            ISOLATION.name(), "read_uncommitted",
+            DEAD_LETTERS.name(), "false",
+            LEASES_MAX.name(), "2000",
+            RETRIES.name(), "4",
+            BACKOFF.name(), "0");
 
     public static final ShareSettings DEFAULT = of(Map.of());
 
@@ -85,10 +169,11 @@ public record ShareSettings(
      * @throws ApiException if a value is invalid
      */
     public static ShareSettings of(Map<String, String> overrides) {
-        SortedMap<String, String> all = new TreeMap<>(DEFAULTS);
+        SortedMap<String, String> all = new TreeMap<>();
+        DEFINED.forEach(setting -> all.put(setting.name(), setting.defaultText().orElseThrow()));
         all.putAll(overrides.entrySet().containsAll(KAFKA.entrySet()) ? KAFKA_DEFAULTS : Map.of());
         all.putAll(overrides);
-        String start = all.getOrDefault("auto.offset.reset", "");
+        String start = all.getOrDefault(START.name(), "");
         long startPosition =
                 switch (start) {
                     case "earliest" -> ShareEffect.EARLIEST;
@@ -97,31 +182,31 @@ public record ShareSettings(
                 };
         return new ShareSettings(
                 Collections.unmodifiableSortedMap(all),
-                isSecond(all, "defaults", "millrace", "kafka"),
-                isSecond(all, "ordering", "none", "key"),
+                get(all, DEFAULTS).equals("kafka"),
+                get(all, ORDERING).equals("key"),
                 startPosition,
-                startPosition == ShareEffect.BY_DURATION ? durationMillis(start) : 0,
-                isSecond(all, "isolation.level", "read_uncommitted", "read_committed"),
-                isSecond(all, "dead.letters", "false", "true"),
-                isSecond(all, "lease.renewable", "false", "true"),
-                (int) number(all, "partition.max.leases", 1, 20_000),
-                (int) number(all, "session.timeout.ms", 20_000, 3_600_000),
-                (int) number(all, "heartbeat.interval.ms", 100, 15_000),
-                all.getOrDefault(FILTER, ""),
-                (int) number(all, "lease.ms", 100, DAY_MILLIS / 2),
-                (int) number(all, "max.retries", 0, 1_000_000),
-                number(all, "retry.backoff.ms", 0, DAY_MILLIS),
-                number(all, "retry.backoff.max.ms", 0, DAY_MILLIS),
-                number(all, "ttl.ms", 0, 3_650 * DAY_MILLIS),
-                (int) number(all, "circuit.breaker.failure.percent", 0, 100),
-                number(all, "circuit.breaker.pause.ms", 100, DAY_MILLIS));
+                durationMillis(get(all, START)).orElse(0L),
+                get(all, ISOLATION).equals("read_committed"),
+                get(all, DEAD_LETTERS),
+                get(all, RENEWABLE),
+                get(all, LEASES_MAX).intValue(),
+                get(all, SESSION).intValue(),
+                get(all, HEARTBEAT).intValue(),
+                get(all, EXPRESSION),
+                get(all, LEASE).intValue(),
+                get(all, RETRIES).intValue(),
+                get(all, BACKOFF),
+                get(all, BACKOFF_MAX),
+                get(all, TTL),
+                get(all, BREAKER_PERCENT).intValue(),
+                get(all, BREAKER_PAUSE));
     }
 
     /** Returns the problem with a change, if it has an unknown name or an invalid value. */
     public static Optional<ApiError> validate(Map<String, String> changes, List<String> reset) {
         SortedSet<String> unknown = new TreeSet<>(changes.keySet());
         unknown.addAll(reset);
-        unknown.removeAll(DEFAULTS.keySet());
+        unknown.removeAll(CATALOG.names());
         if (!unknown.isEmpty()) {
             return Optional.of(new ApiError.InvalidRequest(
                     "settings",
@@ -140,40 +225,33 @@ public record ShareSettings(
         return Math.min(backoffMillis << Math.min(deliveryCount - 1, 30), Math.max(backoffMillis, backoffMillisMax));
     }
 
-    private static long durationMillis(String start) {
-        long millis;
+    private static Optional<Long> durationMillis(String start) {
+        if (!start.startsWith(BY_DURATION) || start.length() > 64) {
+            return Optional.empty();
+        }
         try {
-            millis = start.startsWith(BY_DURATION) && start.length() <= 64
-                    ? Duration.parse(start.substring(BY_DURATION.length())).toMillis()
-                    : -1;
+            long millis = Duration.parse(start.substring(BY_DURATION.length())).toMillis();
+            return millis < 0 ? Optional.empty() : Optional.of(millis);
         } catch (DateTimeParseException | ArithmeticException e) {
-            millis = -1;
+            return Optional.empty();
         }
-        if (millis < 0) {
-            throw invalid("auto.offset.reset", start, "earliest, latest, or a duration such as by_duration:PT1H");
-        }
-        return millis;
     }
 
-    private static boolean isSecond(Map<String, String> all, String name, String first, String second) {
-        String value = all.getOrDefault(name, "");
-        if (!value.equals(first) && !value.equals(second)) {
-            throw invalid(name, value, first + " or " + second);
-        }
-        return value.equals(second);
+    private static <T> Setting<T> define(
+            String name, @Nullable String alias, SettingType<T> type, String byDefault, String description) {
+        Setting<T> setting = Setting.of(name, alias, type, byDefault, Setting.Scope.GROUP, description);
+        DEFINED.add(setting);
+        return setting;
     }
 
-    private static long number(Map<String, String> all, String name, long min, long max) {
-        String value = all.getOrDefault(name, "");
-        long number = value.matches("[0-9]{1,18}") ? Long.parseLong(value) : -1;
-        if (number < min || number > max) {
-            throw invalid(name, value, "a whole number from " + min + " to " + max);
+    private static <T> T get(Map<String, String> all, Setting<T> setting) {
+        String text = all.getOrDefault(setting.name(), "");
+        SettingType<T> type = setting.type();
+        try {
+            return type.parse(text);
+        } catch (IllegalArgumentException e) {
+            String problem = "is '" + ClientText.escape(text) + "', but must be " + type.expected();
+            throw new ApiError.InvalidRequest(setting.name(), problem).asException();
         }
-        return number;
-    }
-
-    private static ApiException invalid(String name, String value, String expected) {
-        return new ApiError.InvalidRequest(name, "is '" + ClientText.escape(value) + "', but must be " + expected)
-                .asException();
     }
 }

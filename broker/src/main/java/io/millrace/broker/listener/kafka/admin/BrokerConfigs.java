@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import com.typesafe.config.ConfigValueFactory;
 import io.millrace.api.admin.TopicSettingValue;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
+import io.millrace.controller.setting.Setting;
+import io.millrace.node.config.BrokerCatalog;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.config.NamedListener;
-import io.millrace.partition.raft.log.Retention;
 import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
@@ -53,11 +53,9 @@ final class BrokerConfigs {
      */
     private record Alias(String name, ConfigType type, String setting, Function<BrokerSettings, ?> value) {}
 
-    private static final List<Alias> ALIASES = List.of(
-            new Alias("broker.id", ConfigType.INT, "broker-id", BrokerSettings::brokerId),
+    /** The configs that are more than a setting's alias, because their values are computed. */
+    private static final List<Alias> COMPUTED = List.of(
             new Alias("node.id", ConfigType.INT, "broker-id", BrokerSettings::brokerId),
-            new Alias(
-                    "broker.rack", ConfigType.STRING, "rack", now -> now.rack().orElse("")),
             new Alias("listeners", ConfigType.LIST, "client.port", now -> listeners(now, one -> "//" + one.address())),
             new Alias(
                     "advertised.listeners",
@@ -72,60 +70,24 @@ final class BrokerConfigs {
             new Alias("log.dirs", ConfigType.LIST, "data-dir", now -> now.dataDir()
                     .toAbsolutePath()),
             new Alias(
-                    "log.retention.ms",
-                    ConfigType.LONG,
-                    "retention-time",
-                    now -> limit(now.retention().maxAgeMillis())),
-            new Alias(
-                    "log.retention.bytes",
-                    ConfigType.LONG,
-                    "max-storage-size",
-                    now -> limit(now.retention().maxBytes())),
-            new Alias("log.segment.bytes", ConfigType.INT, "segment-size", now -> now.log()
-                    .segmentBytes()),
-            new Alias("message.max.bytes", ConfigType.INT, "max-message-size", BrokerSettings::messageBytesMax),
-            new Alias(
                     "socket.request.max.bytes",
                     ConfigType.INT,
                     "client.receive-memory",
                     BrokerSettings::kafkaProduceBytesMax),
-            new Alias("num.partitions", ConfigType.INT, "default-partitions", BrokerSettings::defaultPartitions),
-            new Alias(
-                    "auto.create.topics.enable",
-                    ConfigType.BOOLEAN,
-                    "auto-create-topics",
-                    BrokerSettings::autoCreateTopics),
-            new Alias(
-                    "auto.leader.rebalance.enable",
-                    ConfigType.BOOLEAN,
-                    "leader-balance.enabled",
-                    now -> now.leaderBalance().isEnabled()),
             new Alias(
                     "offsets.retention.minutes",
                     ConfigType.INT,
                     "groups.offsets-retention",
                     now -> now.groupOffsetsRetention().toMinutes()),
-            new Alias("max.connections", ConfigType.INT, "client.max-connections", now -> now.clientListener()
-                    .limits()
-                    .connectionsMax()),
-            new Alias("connections.max.idle.ms", ConfigType.LONG, "client.idle-timeout", now -> now.clientListener()
-                    .limits()
-                    .idleTimeout()
-                    .toMillis()),
-            new Alias(
-                    "transaction.max.timeout.ms", ConfigType.INT, "transactions.max-timeout", now -> now.transactions()
-                            .maxTimeout()
-                            .toMillis()),
-            new Alias(
-                    "producer.id.expiration.ms",
-                    ConfigType.INT,
-                    "partition.producer-expiry",
-                    BrokerSettings::producerExpiryMillis),
             new Alias(
                     "leader.replication.throttled.rate",
                     ConfigType.LONG,
                     "reassignment.throttle",
                     BrokerSettings::reassignmentBytesPerSecond));
+
+    private static final List<Alias> ALIASES = Stream.concat(
+                    BrokerCatalog.SETTINGS.all().stream().flatMap(BrokerConfigs::aliasOf), COMPUTED.stream())
+            .toList();
 
     private static final Map<String, Alias> ALIASES_BY_NAME =
             ALIASES.stream().collect(Collectors.toMap(Alias::name, alias -> alias));
@@ -137,8 +99,9 @@ final class BrokerConfigs {
 
     BrokerConfigs(LiveSettings live) {
         this.live = live;
-        TopicSettingValue.allOf(Map.of(), live.startup()).forEach(setting -> TopicConfigs.brokerName(setting.name())
-                .ifPresent(name -> topicDefaults.put(name, setting)));
+        TopicSettingValue.allOf(Map.of(), live.startup())
+                .forEach(setting ->
+                        setting.definition().kafkaAlias().ifPresent(name -> topicDefaults.put(name, setting)));
     }
 
     /** Returns all configs of this broker, with their synonyms. */
@@ -210,15 +173,7 @@ final class BrokerConfigs {
         Alias alias = ALIASES_BY_NAME.get(name);
         String value = text;
         if (alias != null && !text.matches("-?[0-9]+")) {
-            var parsed = ConfigValueFactory.fromAnyRef(text).atPath(name);
-            if (alias.type() == ConfigType.BOOLEAN) {
-                value = Boolean.toString(parsed.getBoolean(name));
-            } else if (text.equals("unlimited")) {
-                value = "-1";
-            } else {
-                value = Long.toString(
-                        name.endsWith(".ms") ? parsed.getDuration(name).toMillis() : parsed.getBytes(name));
-            }
+            value = BrokerCatalog.SETTINGS.named(alias.setting()).type().normalize(text);
         }
         return ConfigHandlers.synonym(
                 name,
@@ -263,7 +218,9 @@ final class BrokerConfigs {
     private ConfigType typeOf(String name) {
         Alias alias = ALIASES_BY_NAME.get(name);
         TopicSettingValue setting = topicDefaults.get(name);
-        return alias != null ? alias.type() : setting != null ? ConfigType.valueOf(setting.type()) : ConfigType.STRING;
+        return alias != null
+                ? alias.type()
+                : setting != null ? ConfigHandlers.typeOf(setting.definition()) : ConfigType.STRING;
     }
 
     private boolean isReadOnly(String key) {
@@ -285,7 +242,10 @@ final class BrokerConfigs {
                 .collect(Collectors.joining(","));
     }
 
-    private static long limit(long value) {
-        return value == Retention.UNLIMITED ? -1 : value;
+    private static Stream<Alias> aliasOf(Setting<?> setting) {
+        Function<BrokerSettings, ?> value =
+                now -> setting.type().normalize(now.akka().getString(PREFIX + setting.name()));
+        return setting.kafkaAlias().stream()
+                .map(name -> new Alias(name, ConfigHandlers.typeOf(setting), setting.name(), value));
     }
 }

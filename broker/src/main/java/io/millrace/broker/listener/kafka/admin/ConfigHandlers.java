@@ -7,6 +7,7 @@ import io.millrace.api.admin.TopicSettingValue;
 import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.controller.setting.Setting;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.TopicName;
@@ -82,6 +83,10 @@ final class ConfigHandlers {
                 .setSynonyms(synonyms)
                 .setConfigType(type.id())
                 .setDocumentation(null);
+    }
+
+    static ConfigType typeOf(Setting<?> setting) {
+        return ConfigType.valueOf(setting.type().kind().name());
     }
 
     static DescribeConfigsSynonym synonym(String name, @Nullable String value, ConfigSource source) {

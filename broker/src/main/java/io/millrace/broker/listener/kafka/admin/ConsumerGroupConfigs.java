@@ -3,10 +3,15 @@ package io.millrace.broker.listener.kafka.admin;
 import io.millrace.api.group.ConsumerGroupApi;
 import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
+import io.millrace.controller.setting.Setting;
+import io.millrace.controller.setting.SettingCatalog;
+import io.millrace.controller.setting.SettingType;
+import io.millrace.controller.setting.TextType;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigType;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -16,10 +21,14 @@ import java.util.stream.Stream;
 
 /** The group configs that set the timeouts of KIP-848 members. */
 final class ConsumerGroupConfigs {
-    private static final Map<String, Long> MILLIS_MIN =
-            Map.of(ConsumerGroupApi.SESSION_TIMEOUT, 1_000L, ConsumerGroupApi.HEARTBEAT_INTERVAL, 10L);
     private static final long MILLIS_MAX = 1_800_000;
-    static final Set<String> NAMES = MILLIS_MIN.keySet();
+    private static final SettingCatalog SETTINGS = new SettingCatalog(
+            "consumer group",
+            List.of(
+                    timeout(ConsumerGroupApi.SESSION_TIMEOUT, 1_000, "How long a silent member stays in the group."),
+                    timeout(ConsumerGroupApi.HEARTBEAT_INTERVAL, 10, "The interval between a member's heartbeats.")));
+
+    static final Set<String> NAMES = SETTINGS.names();
 
     private ConsumerGroupConfigs() {}
 
@@ -47,13 +56,18 @@ final class ConsumerGroupConfigs {
                                 thrown -> CompletableFuture.failedFuture(GroupConfigs.asInvalidConfig(thrown)));
     }
 
+    /** The default is in the broker's settings. */
+    private static Setting<Long> timeout(String name, long millisMin, String description) {
+        return Setting.of(
+                name, null, TextType.wholeNumbers(millisMin, MILLIS_MAX), null, Setting.Scope.GROUP, description);
+    }
+
     private static long parse(String name, String value) {
-        long millis = value.matches("[0-9]{1,9}") ? Long.parseLong(value) : -1;
-        if (millis < MILLIS_MIN.getOrDefault(name, 0L) || millis > MILLIS_MAX) {
-            throw new Refusal(
-                    Errors.INVALID_CONFIG,
-                    name + " must be a whole number from " + MILLIS_MIN.get(name) + " to " + MILLIS_MAX + ".");
+        SettingType<?> type = SETTINGS.named(name).type();
+        try {
+            return (Long) type.parse(value);
+        } catch (IllegalArgumentException e) {
+            throw new Refusal(Errors.INVALID_CONFIG, name + " must be " + type.expected() + ".");
         }
-        return millis;
     }
 }

@@ -5,6 +5,8 @@ import io.millrace.api.request.RequestContext;
 import io.millrace.api.share.KafkaShareAdminApi;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.controller.setting.Setting;
+import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
@@ -23,15 +25,7 @@ final class GroupConfigs {
     /** One more than the setting {@code max.retries}. */
     private static final String DELIVERY_LIMIT = "share.delivery.count.limit";
 
-    private static final Map<String, String> KAFKA_NAMES = Map.of(
-            "auto.offset.reset", "share.auto.offset.reset",
-            "heartbeat.interval.ms", "share.heartbeat.interval.ms",
-            "isolation.level", "share.isolation.level",
-            "lease.ms", "share.record.lock.duration.ms",
-            "lease.renewable", "share.renew.acknowledge.enable",
-            "max.retries", DELIVERY_LIMIT,
-            "partition.max.leases", "share.partition.max.record.locks",
-            "session.timeout.ms", "share.session.timeout.ms");
+    private static final SettingCatalog SETTINGS = KafkaShareAdminApi.SETTINGS;
 
     private final Apis apis;
 
@@ -41,24 +35,22 @@ final class GroupConfigs {
 
     /** Returns the names of the configs. They omit {@code defaults}, so that AlterConfigs does not reset it. */
     static Stream<String> names() {
-        return KafkaShareAdminApi.DEFAULTS.keySet().stream()
+        return SETTINGS.names().stream()
+                .sorted()
                 .filter(setting -> !setting.equals("defaults"))
-                .map(setting -> KAFKA_NAMES.getOrDefault(setting, setting));
+                .map(setting -> SETTINGS.named(setting).kafkaAlias().orElse(setting));
     }
 
     /** Returns the name of the setting that a config stands for. */
     private static String settingName(String config) {
-        return KAFKA_NAMES.entrySet().stream()
-                .filter(names -> names.getValue().equals(config))
-                .map(Map.Entry::getKey)
-                .findFirst()
-                .orElse(config);
+        return SETTINGS.findByAlias(config).map(Setting::name).orElse(config);
     }
 
     /** Omits the settings that Kafka lacks, unless they are set. */
     CompletionStage<List<DescribeConfigsResourceResult>> describe(String group, RequestContext caller) {
-        return apis.queues().admin().forKafka().settings(group, caller).thenApply(found -> names().filter(name ->
-                        KAFKA_NAMES.containsValue(name) || found.overridden().contains(name))
+        return apis.queues().admin().forKafka().settings(group, caller).thenApply(found -> names().filter(
+                        name -> SETTINGS.findByAlias(name).isPresent()
+                                || found.overridden().contains(name))
                 .map(name -> config(name, found))
                 .toList());
     }
@@ -66,14 +58,11 @@ final class GroupConfigs {
     private static DescribeConfigsResourceResult config(String name, KafkaShareAdminApi.GroupSettings settings) {
         String setting = settingName(name);
         String value = settings.values().getOrDefault(setting, "");
-        ConfigType type = value.matches("true|false")
-                ? ConfigType.BOOLEAN
-                : value.matches("[0-9]+") ? ConfigType.INT : ConfigType.STRING;
         return ConfigHandlers.config(
                 name,
                 name.equals(DELIVERY_LIMIT) ? String.valueOf(Integer.parseInt(value) + 1) : value,
                 settings.overridden().contains(setting) ? ConfigSource.GROUP_CONFIG : ConfigSource.DEFAULT_CONFIG,
-                KAFKA_NAMES.containsKey(setting) ? type : ConfigType.STRING);
+                SETTINGS.findByAlias(name).map(ConfigHandlers::typeOf).orElse(ConfigType.STRING));
     }
 
     CompletionStage<Void> alter(String group, ConfigChange change, boolean validateOnly, RequestContext caller) {
@@ -81,7 +70,7 @@ final class GroupConfigs {
         change.set().forEach((name, value) -> set.put(settingName(name), settingValue(name, value.strip())));
         List<String> reset = change.reset().stream()
                 .map(GroupConfigs::settingName)
-                .filter(KafkaShareAdminApi.DEFAULTS::containsKey)
+                .filter(SETTINGS.names()::contains)
                 .toList();
         return CompletableFuture.completedFuture(apis.queues().admin().forKafka())
                 .thenCompose(admin -> admin.alter(group, set, reset, validateOnly, caller))
