@@ -1,11 +1,11 @@
-package io.millrace.controller.metadata;
+package io.millrace.controller.setting;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class SettingValuesTest {
+class TextTypeTest {
     private static final class CountingText implements CharSequence {
         private final String text = "1".repeat(2_000) + "x";
         private int reads;
@@ -36,8 +36,8 @@ class SettingValuesTest {
     void ratioIsCheckedWithLinearWork() {
         CountingText text = new CountingText();
 
-        assertThat(SettingValues.DECIMAL.matcher(text).matches()).isFalse();
+        assertThat(TextType.DECIMAL.matcher(text).matches()).isFalse();
         assertThat(text.reads).isLessThan(3 * text.length());
-        assertThat(List.of("1", "0.25", ".5", "5e-1")).allMatch(SettingValues.DECIMAL.asMatchPredicate());
+        assertThat(List.of("1", "0.25", ".5", "5e-1")).allMatch(TextType.DECIMAL.asMatchPredicate());
     }
 }
