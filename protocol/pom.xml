@@ -74,6 +74,45 @@
       </extension>
     </extensions>
     <plugins>
+      <!--
+        http.proto imports descriptor.proto. Akka's plugin has no import path, and its own copy (includeStdTypes) is too
+        old for optional fields. It therefore compiles a directory with the current copy, whose class we discard.
+      -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>add-descriptor-proto</id>
+            <phase>initialize</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <sync todir="${project.build.directory}/proto" overwrite="true">
+                  <fileset dir="${project.basedir}/src/main/proto"/>
+                </sync>
+                <unzip src="${com.google.protobuf:protobuf-java:jar}" dest="${project.build.directory}/proto">
+                  <patternset includes="google/protobuf/descriptor.proto"/>
+                </unzip>
+              </target>
+            </configuration>
+          </execution>
+          <execution>
+            <id>discard-descriptor-class</id>
+            <phase>process-sources</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <delete dir="${project.build.directory}/generated-sources/akka-grpc-java/com"/>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <!-- The messages, and the server side of each service for Akka gRPC. -->
       <plugin>
         <groupId>com.lightbend.akka.grpc</groupId>
@@ -88,7 +127,7 @@
           </generatorSettings>
           <protocVersion>-v${protobuf.version}</protocVersion>
           <protoPaths>
-            <protoPath>src/main/proto</protoPath>
+            <protoPath>${project.build.directory}/proto</protoPath>
           </protoPaths>
         </configuration>
         <executions>
@@ -117,6 +156,11 @@
           <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
           <pluginId>grpc-java</pluginId>
           <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>
+          <!-- The generated classes lack the comments, which the OpenAPI document needs. -->
+          <writeDescriptorSet>true</writeDescriptorSet>
+          <includeSourceInfoInDescriptorSet>true</includeSourceInfoInDescriptorSet>
+          <descriptorSetOutputDirectory>${project.build.outputDirectory}/META-INF/millrace</descriptorSetOutputDirectory>
+          <descriptorSetFileName>descriptors.binpb</descriptorSetFileName>
         </configuration>
         <executions>
           <execution>
