@@ -11,6 +11,8 @@ import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.DelayedMessage;
 import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.Http;
+import io.millrace.protocol.v1.HttpBinding;
 import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.ScheduleMessagesRequest;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
@@ -21,6 +23,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -115,6 +118,26 @@ class ManagementTest extends SingleBrokerTestBase {
     void specificationListsExactlyTheExistingEndpoints() {
         assertThat(openApi.operations())
                 .isEqualTo(new TreeSet<>(RegisteredEndpoints.of(broker.broker().system())));
+    }
+
+    @Test
+    void everyHttpOptionHasAnEndpointAndAValidExample() throws Exception {
+        Set<String> endpoints = RegisteredEndpoints.of(broker.broker().system());
+        for (var rpc : AnyRequestClient.RPCS.values()) {
+            if (rpc.getOptions().hasExtension(Http.http)) {
+                HttpBinding binding = rpc.getOptions().getExtension(Http.http);
+                String operation = binding.hasPost() ? "POST " + binding.getPost() : "GET " + binding.getGet();
+                assertThat(endpoints).contains(operation);
+                if (!binding.getExample().isEmpty()) {
+                    openApi.checkRequest(operation, binding.getExample());
+                }
+            }
+        }
+    }
+
+    @Test
+    void overlayMatchesTheGeneratedParts() {
+        assertThat(openApi.incompleteParts()).isEmpty();
     }
 
     @Test

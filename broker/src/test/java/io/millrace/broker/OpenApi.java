@@ -37,6 +37,19 @@ public final class OpenApi {
                 .toList();
     }
 
+    /** Returns the operations without a summary, and the schemas whose overlay names an unknown type or field. */
+    List<JsonNode> incompleteParts() {
+        Stream<JsonNode> operations = operations().stream().map(this::operation).filter(node -> !node.has("summary"));
+        Stream<JsonNode> schemas = specification
+                .at("/components/schemas")
+                .valueStream()
+                .filter(node -> !node.has("type")
+                        || (node.has("required")
+                                && node.path("required").size()
+                                        != node.path("properties").size()));
+        return Stream.concat(operations, schemas).toList();
+    }
+
     private static Stream<JsonNode> descendants(JsonNode node) {
         return Stream.concat(
                 Stream.of(node), StreamSupport.stream(node.spliterator(), false).flatMap(OpenApi::descendants));

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.sun.management.ThreadMXBean;
 import io.millrace.broker.HostileRequests.Shape;
+import io.millrace.broker.listener.http.RegisteredEndpoints;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
@@ -22,7 +23,6 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadInfo;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -117,7 +117,7 @@ class RequestCostTest {
     @ValueSource(strings = {TestBroker.ADMIN, "user-without-acls"})
     void everyRpcHasABoundedCostPerEntry(String user) throws Exception {
         AnyRequestClient client = client(user);
-        String openApi = Files.readString(Path.of("src/main/resources/io/millrace/broker/listener/http/openapi.yaml"));
+        Set<String> endpoints = RegisteredEndpoints.of(broker.broker().system());
         for (MethodDescriptor method : AnyRequestClient.RPCS.values()) {
             createTopic(HostileRequests.NAME, "{}");
             for (HostileRequests generator : generators(HostileRequests.arrays(method.getInputType(), ""))) {
@@ -131,7 +131,7 @@ class RequestCostTest {
                 // The actions of the HTTP API are named after their methods.
                 String action = "POST /api/v1/actions/"
                         + method.getName().replaceAll("\\B([A-Z])", "-$1").toLowerCase(Locale.ROOT);
-                if (openApi.contains(action.substring("POST ".length()) + ":")) {
+                if (endpoints.contains(action)) {
                     check(action + " " + generator, () -> client.send(action, json)
                             .length());
                 }

@@ -92,9 +92,10 @@ public final class BrowserSessions {
     List<HttpEndpoint> endpoints() {
         return List.of(
                 HttpEndpoint.query(
-                        "/api/v1/login",
-                        request -> CompletableFuture.completedFuture(
-                                logIn(request.caller().session()))),
+                                "/api/v1/login",
+                                request -> CompletableFuture.completedFuture(
+                                        logIn(request.caller().session())))
+                        .returning(LoggedIn.class),
                 HttpEndpoint.query(
                         "/api/v1/logout",
                         request -> CompletableFuture.completedFuture(

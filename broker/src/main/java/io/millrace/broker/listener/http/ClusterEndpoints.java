@@ -1,34 +1,43 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.api.admin.ClusterAdminApi;
+import static io.millrace.broker.listener.http.HttpEndpoint.asyncJson;
+import static io.millrace.broker.listener.http.HttpEndpoint.json;
+
 import io.millrace.api.inspection.InspectionApi;
+import io.millrace.api.inspection.Views;
 import io.millrace.node.error.ApiError;
 import java.util.List;
 
-/** The read-only endpoints about the cluster. */
+/** The read-only endpoints about the cluster that have no RPC. */
 final class ClusterEndpoints {
     private ClusterEndpoints() {}
 
-    static List<HttpEndpoint> endpoints(InspectionApi api, ClusterAdminApi admin) {
+    static List<HttpEndpoint> endpoints(InspectionApi api) {
         return List.of(
-                HttpEndpoint.json("/api/v1/brokers", request -> api.brokers(request.caller())),
-                HttpEndpoint.asyncJson("/api/v1/status", request -> api.status(request.caller())),
-                HttpEndpoint.json("/api/v1/disk", request -> api.disk(request.caller())),
-                HttpEndpoint.asyncJson("/api/v1/controller", request -> api.controller(request.caller())),
-                HttpEndpoint.asyncJson("/api/v1/features", request -> admin.describeFeatures(request.caller())
-                        .thenApply(ProtoJson::fields)),
-                HttpEndpoint.json("/api/v1/voters", request -> api.voters(request.caller())),
-                HttpEndpoint.asyncJson("/api/v1/metadata", request -> api.metadataGroup(request.caller())),
-                HttpEndpoint.asyncJson("/api/v1/groups", request -> api.groups(request.caller())),
-                HttpEndpoint.asyncJson(
-                        "/api/v1/groups/{group}", request -> api.group(request.parameter(0), request.caller())),
-                HttpEndpoint.json("/api/v1/topics", request -> api.topics(request.caller())),
-                HttpEndpoint.json(
-                        "/api/v1/topics/{topic}", request -> api.topic(request.parameter(0), request.caller())),
-                HttpEndpoint.asyncJson(
-                        "/api/v1/topics/{topic}/disk", request -> api.diskOf(request.parameter(0), request.caller())),
-                HttpEndpoint.asyncJson(
+                json("/api/v1/brokers", Views.Brokers.class, request -> api.brokers(request.caller())),
+                asyncJson("/api/v1/status", Views.ClusterStatus.class, request -> api.status(request.caller())),
+                json("/api/v1/disk", Views.Disk.class, request -> api.disk(request.caller())),
+                asyncJson(
+                        "/api/v1/controller", Views.ControllerPage.class, request -> api.controller(request.caller())),
+                json("/api/v1/voters", Views.Voters.class, request -> api.voters(request.caller())),
+                asyncJson("/api/v1/metadata", Views.MetadataPage.class, request -> api.metadataGroup(request.caller())),
+                asyncJson("/api/v1/groups", Views.GroupList.class, request -> api.groups(request.caller())),
+                asyncJson(
+                        "/api/v1/groups/{group}",
+                        Views.GroupPage.class,
+                        request -> api.group(request.parameter(0), request.caller())),
+                json("/api/v1/topics", Views.Topics.class, request -> api.topics(request.caller())),
+                json(
+                        "/api/v1/topics/{topic}",
+                        Views.Topic.class,
+                        request -> api.topic(request.parameter(0), request.caller())),
+                asyncJson(
+                        "/api/v1/topics/{topic}/disk",
+                        Views.TopicDisk.class,
+                        request -> api.diskOf(request.parameter(0), request.caller())),
+                asyncJson(
                         "/api/v1/topics/{topic}/partitions/{partition}",
+                        Views.PartitionPage.class,
                         request ->
                                 api.partition(request.parameter(0), number(request.parameter(1)), request.caller())));
     }

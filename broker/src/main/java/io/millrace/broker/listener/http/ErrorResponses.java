@@ -15,7 +15,7 @@ final class ErrorResponses {
             RawHeader.create("WWW-Authenticate", "Basic realm=\"millrace\", charset=\"UTF-8\""),
             RawHeader.create("WWW-Authenticate", "Bearer realm=\"millrace\""));
 
-    private record ErrorBody(String reason, String message, Map<String, String> data) {}
+    record ErrorBody(String reason, String message, Map<String, String> data) {}
 
     private ErrorResponses() {}
 

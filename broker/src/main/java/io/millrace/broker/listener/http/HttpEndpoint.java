@@ -3,12 +3,14 @@ package io.millrace.broker.listener.http;
 import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpResponse;
+import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.millrace.api.request.RequestContext;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -16,8 +18,16 @@ import java.util.function.Function;
  *
  * @param path the path template, in which each parameter is a whole segment in braces: {@code /api/v1/topics/{topic}}
  * @param isChange whether {@code http.read-only} forbids it
+ * @param rpc the RPC that defines the endpoint, if any
+ * @param responseType the record or message that it returns; empty if {@code openapi-overlay.yaml} has the response
  */
-record HttpEndpoint(HttpMethod method, String path, boolean isChange, Handler handler) {
+record HttpEndpoint(
+        HttpMethod method,
+        String path,
+        boolean isChange,
+        Optional<MethodDescriptor> rpc,
+        Optional<Class<?>> responseType,
+        Handler handler) {
 
     /** A request handler. It may throw or fail with any exception that {@link ErrorResponses} can map. */
     @FunctionalInterface
@@ -42,27 +52,41 @@ record HttpEndpoint(HttpMethod method, String path, boolean isChange, Handler ha
     }
 
     /** Creates a GET endpoint whose JSON content is available immediately. */
-    static HttpEndpoint json(String path, Function<Request, Object> content) {
-        return get(path, request -> CompletableFuture.completedFuture(Json.ok(content.apply(request))));
+    static <T> HttpEndpoint json(String path, Class<T> type, Function<Request, T> content) {
+        return get(path, request -> CompletableFuture.completedFuture(Json.ok(content.apply(request))))
+                .returning(type);
     }
 
     /** Creates a GET endpoint whose JSON content is computed asynchronously. */
-    static HttpEndpoint asyncJson(String path, Function<Request, CompletionStage<?>> content) {
-        return get(path, request -> content.apply(request).thenApply(Json::ok));
+    static <T> HttpEndpoint asyncJson(String path, Class<T> type, Function<Request, CompletionStage<T>> content) {
+        return get(path, request -> content.apply(request).thenApply(Json::ok)).returning(type);
     }
 
     static HttpEndpoint get(String path, Handler handler) {
-        return new HttpEndpoint(HttpMethods.GET, path, false, handler);
+        return new HttpEndpoint(HttpMethods.GET, path, false, Optional.empty(), Optional.empty(), handler);
     }
 
     /** Creates a POST endpoint with a JSON body. */
     static HttpEndpoint post(String path, Handler handler) {
-        return new HttpEndpoint(HttpMethods.POST, path, true, handler);
+        return new HttpEndpoint(HttpMethods.POST, path, true, Optional.empty(), Optional.empty(), handler);
     }
 
     /** Creates a POST endpoint with a JSON body that does not change the cluster. */
     static HttpEndpoint query(String path, Handler handler) {
-        return new HttpEndpoint(HttpMethods.POST, path, false, handler);
+        return new HttpEndpoint(HttpMethods.POST, path, false, Optional.empty(), Optional.empty(), handler);
+    }
+
+    /** Returns a copy that documents this record as its response. */
+    HttpEndpoint returning(Class<?> type) {
+        return new HttpEndpoint(method, path, isChange, rpc, Optional.of(type), handler);
+    }
+
+    /** Returns a copy that first runs a check, which throws to reject the caller. */
+    HttpEndpoint guardedBy(Consumer<RequestContext> check) {
+        return new HttpEndpoint(method, path, isChange, rpc, responseType, request -> {
+            check.accept(request.caller());
+            return handler.handle(request);
+        });
     }
 
     /** Returns the path parameters, or empty if the path does not match. */

@@ -9,9 +9,13 @@ import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
+import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import com.google.protobuf.Message;
 import io.millrace.node.error.ApiError;
+import java.util.List;
 
 /** JSON requests and responses. Responses are indented, because operators read them with curl. */
 final class Json {
@@ -27,6 +31,7 @@ final class Json {
                     .build())
             .registerModule(new Jdk8Module())
             .registerModule(new JavaTimeModule())
+            .registerModule(new SimpleModule().addSerializer(Message.class, new ProtoJson.Serializer()))
             .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             .enable(SerializationFeature.INDENT_OUTPUT);
@@ -47,8 +52,15 @@ final class Json {
         try {
             return MAPPER.writeValueAsBytes(content);
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException(e); // The content is always plain records, so this is a bug.
+            throw new IllegalStateException(e); // The content is always plain data, so this is a bug.
         }
+    }
+
+    /** Returns the properties that a response of this type has. */
+    static List<BeanPropertyDefinition> properties(Class<?> type) {
+        return MAPPER.getSerializationConfig()
+                .introspect(MAPPER.constructType(type))
+                .findProperties();
     }
 
     /**

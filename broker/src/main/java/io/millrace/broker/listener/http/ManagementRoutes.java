@@ -20,13 +20,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.Stream;
 
 /**
- * The router that dispatches HTTP requests to an {@link HttpEndpoint}. The endpoints are defined in
- * {@link ProbeEndpoints}, {@link ClusterEndpoints}, {@link TransactionEndpoints}, {@link ProcessEndpoints},
- * {@link SecurityEndpoints} and {@link ActionEndpoints}. Akka Management creates this class by its name in
- * {@code reference.conf}.
+ * The router that dispatches HTTP requests to an {@link HttpEndpoint}. Akka Management creates this class by its name
+ * in {@code reference.conf}.
  */
 public final class ManagementRoutes extends AllDirectives implements ManagementRouteProvider {
     private final List<HttpEndpoint> endpoints;
@@ -43,23 +40,14 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     }
 
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
-        return Stream.of(
-                        ProbeEndpoints.endpoints(components),
-                        SchedulerEndpoints.endpoints(components.apis().scheduler()),
-                        QueueEndpoints.endpoints(
-                                components.apis().queues(), components.apis().traces()),
-                        ClusterEndpoints.endpoints(
-                                components.apis().inspection(),
-                                components.apis().clusterAdmin()),
-                        RouteEndpoints.endpoints(components.apis().routes()),
-                        TransactionEndpoints.endpoints(components.apis().transactions()),
-                        ProcessEndpoints.endpoints(components.apis()),
-                        SecurityEndpoints.endpoints(components.apis().security()),
-                        RecordEndpoints.endpoints(components.apis()),
-                        components.sessions().endpoints(),
-                        ActionEndpoints.endpoints(components))
-                .flatMap(List::stream)
-                .toList();
+        List<HttpEndpoint> all = new ArrayList<>(ProbeEndpoints.endpoints(components));
+        all.addAll(ClusterEndpoints.endpoints(components.apis().inspection()));
+        all.addAll(ProcessEndpoints.endpoints(components.apis()));
+        all.addAll(components.sessions().endpoints());
+        all.addAll(RecordEndpoints.endpoints(components.apis()));
+        all.addAll(RpcEndpoints.endpoints(components.apis()));
+        all.add(new OpenApiDocument(all).endpoint());
+        return List.copyOf(all);
     }
 
     @Override

@@ -23,14 +23,16 @@ final class ProbeEndpoints {
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
         InspectionApi api = components.apis().inspection();
         return List.of(
-                HttpEndpoint.json("/alive", request -> new Alive("UP")),
-                HttpEndpoint.get("/ready", request -> CompletableFuture.completedFuture(ready(components.readiness()))),
+                HttpEndpoint.json("/alive", Alive.class, request -> new Alive("UP")),
+                HttpEndpoint.get("/ready", request -> CompletableFuture.completedFuture(ready(components.readiness())))
+                        .returning(Ready.class),
                 HttpEndpoint.get(
                         "/metrics",
                         request -> CompletableFuture.completedFuture(metrics(api.metrics(request.caller())))),
                 HttpEndpoint.get("/api/v1/health", request -> api.health(request.caller())
-                        .thenApply(report ->
-                                Json.of(report.status() == HealthReport.Status.CRITICAL ? 503 : 200, report))));
+                                .thenApply(report ->
+                                        Json.of(report.status() == HealthReport.Status.CRITICAL ? 503 : 200, report)))
+                        .returning(HealthReport.class));
     }
 
     private static HttpResponse ready(Readiness readiness) {

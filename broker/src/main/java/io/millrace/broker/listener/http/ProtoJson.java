@@ -1,6 +1,9 @@
 package io.millrace.broker.listener.http;
 
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.JsonSerializer;
+import com.fasterxml.jackson.databind.SerializerProvider;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
@@ -12,6 +15,7 @@ import com.google.protobuf.util.JsonFormat;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.net.ClientText;
+import java.io.IOException;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,8 +26,8 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * The conversion between messages and JSON, with the conventions in {@code openapi.yaml}. Protobuf's own printer does not
- * follow them: it prints 64-bit integers as strings and omits unset fields.
+ * The conversion between messages and JSON, with the conventions of the OpenAPI document. Protobuf's own printer does
+ * not follow them: it prints 64-bit integers as strings and omits unset fields.
  */
 final class ProtoJson {
     private static final Pattern UNDERSCORE = Pattern.compile("_(.)");
@@ -32,6 +36,14 @@ final class ProtoJson {
     private static final Pattern LARGE_EXPONENT = Pattern.compile("[eE][-+]?\\p{Nd}{3}");
 
     private ProtoJson() {}
+
+    /** The Jackson serializer of all messages. */
+    static final class Serializer extends JsonSerializer<Message> {
+        @Override
+        public void serialize(Message message, JsonGenerator out, SerializerProvider provider) throws IOException {
+            provider.defaultSerializeValue(fields(message), out);
+        }
+    }
 
     /**
      * Parses a request.
@@ -102,7 +114,7 @@ final class ProtoJson {
     }
 
     /** Returns all fields as values that Jackson can write. An unset optional field becomes null. */
-    static Map<String, Object> fields(Message message) {
+    private static Map<String, Object> fields(Message message) {
         Map<String, Object> fields = new LinkedHashMap<>();
         for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
             Object value = message.getField(field);

@@ -11,14 +11,15 @@ import io.millrace.api.fetch.FetchApi;
 import io.millrace.api.memory.OutboundResponse;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.produce.ProduceApi;
+import io.millrace.api.request.RequestContext;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -39,29 +40,31 @@ final class RecordEndpoints {
 
     private record Produced(int partition, List<Long> offsets) {}
 
-    private record Fetched(
-            List<Map<String, Object>> records, long nextOffset, long logStartOffset, long highWatermark) {}
+    private record Fetched(List<Record> records, long nextOffset, long logStartOffset, long highWatermark) {}
 
     private RecordEndpoints() {}
 
     static List<HttpEndpoint> endpoints(Apis apis) {
         return List.of(
-                HttpEndpoint.post(
-                        "/api/v1/actions/produce",
-                        request -> charged(apis, request, account -> produce(apis.produce(), request, account))),
-                HttpEndpoint.query(
-                        "/api/v1/actions/fetch",
-                        request -> charged(apis, request, account -> fetch(apis.fetch(), request, account))));
+                Transcoder.endpoint(
+                        MessageServiceGrpc.getProduceMethod(),
+                        Produced.class,
+                        (request, caller) ->
+                                charged(apis, caller, account -> produce(apis.produce(), request, caller, account))),
+                Transcoder.endpoint(
+                        MessageServiceGrpc.getFetchMethod(),
+                        Fetched.class,
+                        (request, caller) -> charged(
+                                apis, caller, account -> fetch(apis.fetch(), request.toBuilder(), caller, account))));
     }
 
     private static CompletionStage<Object> produce(
-            ProduceApi api, HttpEndpoint.Request http, ResponseMemoryPool.Account account) {
-        ProduceRequest request = ProtoJson.parse(ProduceRequest.getDefaultInstance(), http.body());
+            ProduceApi api, ProduceRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
         if (request.hasRecordBatches() || request.getMode() != ProduceRequest.Mode.ATOMIC) {
             throw new ApiError.InvalidRequest("body", "recordBatches and mode are available only in gRPC")
                     .asException();
         }
-        return api.produce(request, api.open(http.caller(), account))
+        return api.produce(request, api.open(caller, account))
                 .thenApply(response -> new Produced(
                         response.getPartition(),
                         response.getResultsList().stream()
@@ -70,40 +73,35 @@ final class RecordEndpoints {
     }
 
     private static CompletionStage<Object> fetch(
-            FetchApi api, HttpEndpoint.Request http, ResponseMemoryPool.Account account) {
-        FetchRequest.Builder request = ProtoJson.parse(FetchRequest.getDefaultInstance(), http.body()).toBuilder();
+            FetchApi api, FetchRequest.Builder request, RequestContext caller, ResponseMemoryPool.Account account) {
         if (request.getPartitionsCount() > 0 || request.getFormat() != FetchRequest.Format.RECORDS) {
             throw new ApiError.InvalidRequest("body", "partitions and format are available only in gRPC").asException();
         }
         if (request.getMaxBytes() <= 0 || request.getMaxBytes() > FETCH_BYTES_MAX) {
             request.setMaxBytes(FETCH_BYTES_MAX);
         }
-        return api.fetchReserved(request.build(), api.open(http.caller(), account))
-                .thenApply(reserved -> {
-                    FetchResponse response = reserved.message();
-                    boolean truncated = response.getRecordsCount() > RECORDS_MAX;
-                    List<Record> records = response.getRecordsList().stream()
-                            .limit(RECORDS_MAX)
-                            .toList();
-                    reserved.onSent().run(); // the next reservation replaces this one
-                    account.newReservation()
-                            .resize(records.stream()
-                                    .mapToLong(record -> 4L * record.getSerializedSize()
-                                            + ELEMENT_BYTES * (1 + record.getHeadersCount()))
-                                    .sum());
-                    return new Fetched(
-                            records.stream().map(ProtoJson::fields).toList(),
-                            truncated ? response.getRecords(RECORDS_MAX).getOffset() : response.getNextOffset(),
-                            response.getLogStartOffset(),
-                            response.getHighWatermark());
-                });
+        return api.fetchReserved(request.build(), api.open(caller, account)).thenApply(reserved -> {
+            FetchResponse response = reserved.message();
+            boolean truncated = response.getRecordsCount() > RECORDS_MAX;
+            List<Record> records =
+                    response.getRecordsList().stream().limit(RECORDS_MAX).toList();
+            reserved.onSent().run(); // the next reservation replaces this one
+            account.newReservation()
+                    .resize(records.stream()
+                            .mapToLong(record ->
+                                    4L * record.getSerializedSize() + ELEMENT_BYTES * (1 + record.getHeadersCount()))
+                            .sum());
+            return new Fetched(
+                    records,
+                    truncated ? response.getRecords(RECORDS_MAX).getOffset() : response.getNextOffset(),
+                    response.getLogStartOffset(),
+                    response.getHighWatermark());
+        });
     }
 
     private static CompletionStage<HttpResponse> charged(
-            Apis apis,
-            HttpEndpoint.Request request,
-            Function<ResponseMemoryPool.Account, CompletionStage<Object>> operation) {
-        ResponseMemoryPool.Account account = apis.responseMemory().open(request.caller());
+            Apis apis, RequestContext caller, Function<ResponseMemoryPool.Account, CompletionStage<Object>> operation) {
+        ResponseMemoryPool.Account account = apis.responseMemory().open(caller);
         return CompletableFuture.completedFuture(account)
                 .thenCompose(operation)
                 .thenApply(content -> stream(Json.bytes(content), account::close))

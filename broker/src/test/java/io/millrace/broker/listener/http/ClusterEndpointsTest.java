@@ -8,12 +8,9 @@ import io.millrace.broker.OpenApi;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.node.routing.ActiveReassignment;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
@@ -48,13 +45,8 @@ class ClusterEndpointsTest {
                 3, OptionalInt.of(1), Views.ActiveReassignments.of(List.of(REASSIGNMENT)), controller);
 
         HttpEntity.Strict entity = (HttpEntity.Strict) Json.ok(page).entity();
-        new OpenApi(specification()).checkSchema("Controller", entity.getData().utf8String());
-    }
-
-    private static String specification() throws Exception {
-        try (InputStream in = Objects.requireNonNull(
-                ClusterEndpoints.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
-            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
-        }
+        HttpEndpoint endpoint = HttpEndpoint.json("/api/v1/controller", Views.ControllerPage.class, request -> page);
+        new OpenApi(new OpenApiDocument(List.of(endpoint)).yaml())
+                .checkSchema("Views.ControllerPage", entity.getData().utf8String());
     }
 }

@@ -1,0 +1,183 @@
+package io.millrace.broker.listener.http;
+
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.type.TypeFactory;
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Internal;
+import com.google.protobuf.Message;
+import java.lang.reflect.Method;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.UUID;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The JSON schemas of messages and records, as {@link ProtoJson} and {@link Json} convert them. Each message or record
+ * becomes a named component, to which the returned schemas refer. Not thread-safe.
+ */
+final class JsonSchemas {
+    /** A request may omit any field, and a response has all of them. */
+    enum Use {
+        REQUEST,
+        RESPONSE
+    }
+
+    private static final Map<Class<?>, ObjectNode> SCALARS = Map.ofEntries(
+            Map.entry(boolean.class, type("boolean")),
+            Map.entry(int.class, type("integer")),
+            Map.entry(Integer.class, type("integer")),
+            Map.entry(OptionalInt.class, nullable(type("integer"))),
+            Map.entry(long.class, type("integer").put("format", "int64")),
+            Map.entry(Long.class, type("integer").put("format", "int64")),
+            Map.entry(double.class, type("number")),
+            Map.entry(String.class, type("string")),
+            Map.entry(UUID.class, type("string").put("format", "uuid")),
+            Map.entry(Instant.class, type("string").put("format", "date-time")),
+            Map.entry(Object.class, any()));
+
+    private final ObjectNode components;
+    private final ProtoComments comments;
+
+    /** Creates an instance that adds the named schemas to {@code components}. */
+    JsonSchemas(ObjectNode components, ProtoComments comments) {
+        this.components = components;
+        this.comments = comments;
+    }
+
+    ObjectNode ofMessage(Descriptor message, Use use) {
+        String suffix = use == Use.REQUEST && !message.getName().endsWith("Request") ? "Input" : "";
+        return component(message.getFullName() + suffix, object -> {
+            object.put("description", comments.of(message));
+            for (FieldDescriptor field : message.getFields()) {
+                addProperty(
+                        object, field.getJsonName(), ofField(field, use).put("description", comments.of(field)), use);
+            }
+        });
+    }
+
+    private ObjectNode ofField(FieldDescriptor field, Use use) {
+        if (field.isMapField()) {
+            return mapOf(ofField(field.getMessageType().findFieldByName("value"), use));
+        }
+        ObjectNode value =
+                switch (field.getType()) {
+                    case INT32, SINT32, SFIXED32 -> type("integer");
+                    case UINT32, FIXED32 -> type("integer").put("minimum", 0);
+                    case INT64, SINT64, SFIXED64 -> type("integer").put("format", "int64");
+                    case UINT64, FIXED64 ->
+                        type("integer").put("format", "int64").put("minimum", 0);
+                    case FLOAT, DOUBLE -> type("number");
+                    case BOOL -> type("boolean");
+                    case STRING -> type("string");
+                    case BYTES -> type("string").put("contentEncoding", "base64");
+                    case ENUM -> enumOf(field.getEnumType().getValues());
+                    case MESSAGE, GROUP -> ofMessage(field.getMessageType(), use);
+                };
+        if (field.isRepeated()) {
+            return arrayOf(value);
+        }
+        return field.hasPresence() ? nullable(value) : value;
+    }
+
+    /** Returns the schema of a response, which is a record or a message. */
+    ObjectNode ofResponse(Class<?> type) {
+        return ofType(TypeFactory.defaultInstance().constructType(type));
+    }
+
+    private ObjectNode ofType(JavaType type) {
+        Class<?> raw = type.getRawClass();
+        if (raw == Optional.class) {
+            return nullable(ofType(type.containedType(0)));
+        } else if (type.isCollectionLikeType()) {
+            return arrayOf(ofType(type.getContentType()));
+        } else if (type.isMapLikeType()) {
+            return mapOf(ofType(type.getContentType()));
+        } else if (raw.isEnum()) {
+            return enumOf(Arrays.stream(raw.getEnumConstants())
+                    .map(constant -> ((Enum<?>) constant).name())
+                    .toList());
+        } else if (raw.isRecord()) {
+            return ofRecord(raw, List.of());
+        } else if (Message.class.isAssignableFrom(raw)) {
+            Message empty = Internal.getDefaultInstance(raw.asSubclass(Message.class));
+            return ofMessage(empty.getDescriptorForType(), Use.RESPONSE);
+        }
+        return Objects.requireNonNull(SCALARS.get(raw), () -> "no JSON schema for " + type)
+                .deepCopy();
+    }
+
+    private ObjectNode ofRecord(Class<?> record, List<String> ignored) {
+        String name =
+                record.getName().substring(record.getPackageName().length() + 1).replace('$', '.');
+        return component(name, object -> {
+            for (BeanPropertyDefinition property : Json.properties(record)) {
+                if (!ignored.contains(property.getName())) {
+                    addProperty(object, property.getName(), ofProperty(property), Use.RESPONSE);
+                }
+            }
+        });
+    }
+
+    private ObjectNode ofProperty(BeanPropertyDefinition property) {
+        Method getter = property.getGetter().getAnnotated();
+        JsonIgnoreProperties ignored = getter.getAnnotation(JsonIgnoreProperties.class);
+        ObjectNode value = ignored == null
+                ? ofType(property.getPrimaryType())
+                : ofRecord(getter.getReturnType(), List.of(ignored.value()));
+        return getter.getAnnotatedReturnType().isAnnotationPresent(Nullable.class) ? nullable(value) : value;
+    }
+
+    /** Returns a reference to an object's schema, which is defined on first use. */
+    private ObjectNode component(String name, Consumer<ObjectNode> define) {
+        if (!components.has(name)) {
+            define.accept(components.putObject(name).put("type", "object").put("additionalProperties", false));
+        }
+        return any().put("$ref", "#/components/schemas/" + name);
+    }
+
+    private static void addProperty(ObjectNode object, String name, ObjectNode schema, Use use) {
+        object.withObjectProperty("properties").set(name, schema);
+        if (use == Use.RESPONSE) {
+            object.withArrayProperty("required").add(name);
+        }
+    }
+
+    private static ObjectNode enumOf(List<?> constants) {
+        ObjectNode schema = type("string");
+        constants.forEach(constant -> schema.withArrayProperty("enum").add(constant.toString()));
+        return schema;
+    }
+
+    private static ObjectNode nullable(ObjectNode value) {
+        ObjectNode schema = any();
+        schema.putArray("anyOf").add(value).add(type("null"));
+        return schema;
+    }
+
+    private static ObjectNode arrayOf(ObjectNode items) {
+        return type("array").set("items", items);
+    }
+
+    private static ObjectNode mapOf(ObjectNode values) {
+        return type("object").set("additionalProperties", values);
+    }
+
+    private static ObjectNode type(String name) {
+        return any().put("type", name);
+    }
+
+    private static ObjectNode any() {
+        return JsonNodeFactory.instance.objectNode();
+    }
+}

@@ -1,0 +1,62 @@
+package io.millrace.broker.listener.http;
+
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpResponse;
+import com.google.protobuf.Descriptors;
+import com.google.protobuf.Message;
+import io.grpc.MethodDescriptor;
+import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
+import io.millrace.api.request.RequestContext;
+import io.millrace.protocol.v1.Http;
+import io.millrace.protocol.v1.HttpBinding;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+
+/** The translation of an RPC to the HTTP endpoint that its {@code http} option declares. See {@code http.proto}. */
+final class Transcoder {
+    private Transcoder() {}
+
+    /** Creates an endpoint that calls the API with the request message, and returns the response message as JSON. */
+    static <Q extends Message, R extends Message> HttpEndpoint rpc(
+            MethodDescriptor<Q, R> method, BiFunction<Q, RequestContext, CompletionStage<R>> api) {
+        return endpoint(method, prototype(method.getResponseMarshaller()).getClass(), (request, caller) -> api.apply(
+                        request, caller)
+                .thenApply(Json::ok));
+    }
+
+    /** Creates an endpoint whose handler builds the response itself, with a body of the given type. */
+    static <Q extends Message> HttpEndpoint endpoint(
+            MethodDescriptor<Q, ?> method,
+            Class<?> responseType,
+            BiFunction<Q, RequestContext, CompletionStage<HttpResponse>> handler) {
+        var schema = (ProtoMethodDescriptorSupplier) Objects.requireNonNull(method.getSchemaDescriptor());
+        Descriptors.MethodDescriptor rpc = schema.getMethodDescriptor();
+        if (!rpc.getOptions().hasExtension(Http.http)) {
+            throw new IllegalArgumentException(rpc.getFullName() + " has no http option");
+        }
+        HttpBinding binding = rpc.getOptions().getExtension(Http.http);
+        Q empty = prototype(method.getRequestMarshaller());
+        return new HttpEndpoint(
+                binding.hasPost() ? HttpMethods.POST : HttpMethods.GET,
+                binding.hasPost() ? binding.getPost() : binding.getGet(),
+                binding.hasPost() && !binding.getReadOnly(),
+                Optional.of(rpc),
+                Optional.of(responseType),
+                http -> handler.apply(request(empty, binding, http), http.caller()));
+    }
+
+    @SuppressWarnings("unchecked") // A message's builder builds the same message type.
+    private static <Q extends Message> Q request(Q empty, HttpBinding binding, HttpEndpoint.Request http) {
+        Message.Builder request = (binding.hasPost() ? ProtoJson.parse(empty, http.body()) : empty).toBuilder();
+        for (int i = 0; i < binding.getPathFieldsCount(); i++) {
+            request.setField(empty.getDescriptorForType().findFieldByName(binding.getPathFields(i)), http.parameter(i));
+        }
+        return (Q) request.build();
+    }
+
+    private static <M> M prototype(MethodDescriptor.Marshaller<M> marshaller) {
+        return Objects.requireNonNull(((MethodDescriptor.PrototypeMarshaller<M>) marshaller).getMessagePrototype());
+    }
+}

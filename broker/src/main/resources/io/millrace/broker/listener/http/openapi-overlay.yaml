@@ -1,0 +1,237 @@
+# The handwritten part of /api/v1/openapi.yaml. OpenApiDocument adds the RPCs, path parameters, responses and schemas.
+openapi: 3.1.0
+info:
+  title: Millrace HTTP management API
+  version: "1.0.0"
+  license: {name: Apache-2.0, identifier: Apache-2.0}
+  description: |
+    Every broker serves this API on its HTTP port (millrace.http; by default port 9192 on the loopback address).
+    The web console at / uses only this API. Applications should produce and fetch on the client port.
+
+    With millrace.security.enabled, the port uses HTTPS, and every request except /ready and /alive needs a password, a
+    token or a client certificate. Missing or invalid credentials get status 401, and a denied operation gets 403.
+    Without security, any client can read everything and, unless millrace.http.read-only is on, make changes.
+    docs/reference/permissions.md lists the rights that each operation needs.
+
+    Later versions may add fields, and clients must ignore fields that they do not know. Every GET endpoint also
+    supports HEAD.
+
+    JSON conventions, shared by GET, POST and the --json output of the CLI:
+    - A document is an object. Field names are lowerCamelCase. A unit is a suffix: Millis, Bytes.
+    - Integers are JSON numbers, including 64-bit ones (offsets, terms, sizes, numeric ids). This differs from the
+      standard Protobuf mapping, which prints them as strings. UUIDs, member ids and names are strings.
+    - A broker's id is "id" in the broker's own object. Other objects refer to it as "brokerId" or by its role.
+    - A leader or an offset that is not known is null.
+    - The values of settings and of error data are strings. Keys of maps are setting names or broker ids.
+
+    Changes are POST requests with a JSON body and Content-Type: application/json. Requests from web pages (those with
+    an Origin header) must come from this port and have an X-CSRF-Token header. Some queries are POST requests too, and
+    millrace.http.read-only allows those. The API uses HTTP/1.1 and ignores requests to upgrade to HTTP/2.
+servers:
+  - url: http://localhost:9192
+  - url: https://localhost:9192
+security: [{}, {password: []}, {token: []}, {certificate: []}]
+tags:
+  - {name: probes, description: Probes and metrics for orchestrators and monitoring systems}
+  - {name: cluster, description: "Brokers, topics, groups and transactions, as known to this broker"}
+  - {name: process, description: The state of this broker's process}
+  - {name: security, description: "SecurityService calls as JSON: users, ACL rules and quotas"}
+  - name: changes
+    description: "Administrative calls as JSON, with the same messages, validation and errors as gRPC"
+paths:
+  /alive:
+    get:
+      tags: [probes]
+      operationId: alive
+      summary: Check that the process is running
+      description: For liveness probes. The result deliberately does not depend on the state of the cluster.
+  /ready:
+    get:
+      tags: [probes]
+      operationId: ready
+      summary: Check that this broker is ready to serve clients
+      description: >-
+        For readiness probes. Returns 503 during startup, while the broker has no cluster metadata, and from the start
+        of a graceful shutdown.
+      responses:
+        "503":
+          description: The broker is not ready
+          content: {application/json: {schema: {$ref: "#/components/schemas/ProbeEndpoints.Ready"}}}
+  /metrics:
+    get:
+      tags: [probes]
+      operationId: metrics
+      summary: Get metrics in the Prometheus text format 0.0.4
+      description: See docs/reference/metrics.md for the list of metrics.
+      responses: {"200": {content: {text/plain: {schema: {type: string}}}}}
+  /api/v1/health:
+    get:
+      tags: [probes]
+      operationId: health
+      summary: List this broker's health problems, with advice for each
+      description: >-
+        Reports what this broker observes directly: its disk, its replicas, the followers of the partitions that it
+        leads, unreachable brokers, and partitions without a leader. Use it for operators and alerts. Do not use it as a
+        liveness probe, because a restart does not fix these problems.
+      responses:
+        "200": {description: "There are no problems (OK), or all requests are still served (WARNING)"}
+        "503":
+          description: Some requests are not served (CRITICAL)
+          content: {application/json: {schema: {$ref: "#/components/schemas/HealthReport"}}}
+  /api/v1/status:
+    get:
+      operationId: status
+      summary: Get the health, traffic and consumer lag of each broker that responds within two seconds
+  /api/v1/login:
+    post:
+      tags: [security]
+      operationId: login
+      summary: Exchange the credentials of this request for a browser session on this broker
+      description: >-
+        Later requests send the cookie, and the token in the header X-CSRF-Token. The session ends after 12 hours, when
+        the credentials change or expire, or when the broker restarts. A request with that header, whatever its value,
+        gets no WWW-Authenticate challenge.
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false}}}}
+  /api/v1/logout:
+    post:
+      tags: [security]
+      operationId: logout
+      summary: End the browser session of this request
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false}}}}
+      responses: {"200": {content: {application/json: {schema: {type: object, additionalProperties: false}}}}}
+  /api/v1/brokers:
+    get: {operationId: brokers, summary: List the brokers and whether this broker can reach them}
+  /api/v1/voters:
+    get: {operationId: voters, summary: List the metadata voters and any change in progress (AdminService.ListVoters)}
+  /api/v1/controller:
+    get:
+      operationId: controller
+      summary: Get the controller's location, the reassignments in progress and its recent decisions
+  /api/v1/metadata:
+    get:
+      operationId: metadata
+      summary: Get the current state of the metadata Raft group from each of its replicas
+      description: >-
+        A replica that does not respond within two seconds is null. Brokers that are not metadata voters are learners.
+  /api/v1/disk:
+    get: {tags: [process], operationId: disk, summary: Get the free space on the disk of this broker's data directory}
+  /api/v1/topics:
+    get:
+      operationId: topics
+      summary: List all topics, including internal topics
+  /api/v1/topics/{topic}:
+    get: {operationId: topic, summary: Get a topic}
+  /api/v1/topics/{topic}/disk:
+    get: {operationId: topicDisk, summary: Get a topic's current disk usage from its replicas}
+  /api/v1/topics/{topic}/partitions/{partition}:
+    get:
+      operationId: partition
+      summary: Get the current state of a partition from each of its replicas
+      description: A replica that does not respond within two seconds is null.
+      parameters:
+        - {name: topic, in: path, required: true, schema: {type: string}}
+        - {name: partition, in: path, required: true, schema: {type: integer, minimum: 0}}
+  /api/v1/groups:
+    get: {operationId: groups, summary: List all consumer groups}
+  /api/v1/groups/{group}:
+    get:
+      operationId: group
+      summary: Get a consumer group with its members, offsets and lag
+  /api/v1/configuration:
+    get:
+      tags: [process]
+      operationId: configuration
+      summary: List this broker's settings and the source of each value
+      description: >-
+        Lists all Millrace settings, and the Akka settings that were set explicitly. No Millrace setting is secret. The
+        values of library settings whose names suggest a password are hidden.
+  /api/v1/loggers:
+    get: {tags: [process], operationId: loggers, summary: List the loggers that have an explicit level}
+    post:
+      tags: [process]
+      operationId: changeLogger
+      summary: Change a logger's level until the process exits
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/LoggerChange"}}}}
+  /api/v1/threads:
+    get:
+      tags: [process]
+      operationId: threads
+      summary: Get a thread dump with stacks and locks
+      description: Pauses the process for a few milliseconds.
+      responses: {"200": {content: {text/plain: {schema: {type: string}}}}}
+  /api/v1/openapi.yaml:
+    get:
+      tags: [process]
+      operationId: openapi
+      summary: Get this OpenAPI document
+      responses: {"200": {description: OpenAPI 3.1, content: {application/yaml: {schema: {type: string}}}}}
+  # RPCs that differ in HTTP.
+  /api/v1/features: {get: {operationId: features}}
+  /api/v1/actions/abort-transaction: {post: {operationId: abortTransaction}}
+  /api/v1/actions/produce:
+    post:
+      summary: Append records to one partition, all or none (MessageService.Produce)
+      description: The fields recordBatches and mode are available only in gRPC.
+  /api/v1/actions/fetch:
+    post:
+      summary: Read up to 500 records or 256 KiB from one partition (MessageService.Fetch)
+      description: >-
+        Continue at nextOffset, which can advance even if there are no records. The fields partitions and format are
+        available only in gRPC.
+  /api/v1/topics/{topic}/scheduled: {get: {description: Returns the first 100 messages and the total number.}}
+  /api/v1/share-groups/{group}/messages: {get: {description: Returns at most 500 messages.}}
+components:
+  securitySchemes:
+    password: {type: http, scheme: basic}
+    token: {type: http, scheme: bearer, bearerFormat: JWT}
+    certificate: {type: mutualTLS}
+  responses:
+    Error:
+      description: |
+        The request failed. The reason and its data are defined in protocol/src/main/proto/millrace/v1/errors.proto.
+        These reasons exist only in HTTP: NOT_FOUND, METHOD_NOT_ALLOWED, CHANGES_NOT_ALLOWED, UNSUPPORTED_MEDIA_TYPE,
+        BODY_TOO_LARGE, BODY_TOO_SLOW, UNKNOWN_LOGGER, NOT_SUPPORTED, HOST_NOT_ALLOWED, ORIGIN_NOT_ALLOWED.
+
+        - 400: The request is invalid.
+        - 403: The API is read-only, the request came from a web page or names a foreign host, or it is not authorized.
+        - 404: The resource does not exist.
+        - 409: The request conflicts with the current state.
+        - 429: The broker is overloaded or out of capacity.
+        - 500: An internal error occurred.
+        - 503: The service is temporarily unavailable.
+        - 504: The request timed out.
+  schemas:
+    LoggerChange:
+      type: object
+      required: [logger, level]
+      additionalProperties: false
+      properties:
+        logger: {type: string, description: "ROOT, or the name of a class or package that has a logger"}
+        level:
+          enum: ["OFF", ERROR, WARN, INFO, DEBUG, TRACE, INHERIT]
+          description: INHERIT uses the level of the parent logger
+      example: {logger: io.millrace.partition, level: DEBUG}
+    # Additions to generated schemas.
+    millrace.v1.GetIdentityResponse: {properties: {mechanism: {enum: [password, certificate, token, none]}}}
+    millrace.v1.UserListing: {properties: {mechanisms: {items: {enum: [SCRAM-SHA-256, SCRAM-SHA-512]}}}}
+    millrace.v1.ScheduledMessage: {properties: {record: {type: "null", description: Only gRPC returns records}}}
+    ProbeEndpoints.Alive: {properties: {status: {const: UP}}}
+    ProbeEndpoints.Ready: {properties: {status: {enum: [READY, NOT_READY]}}}
+    ErrorResponses.ErrorBody: {properties: {reason: {pattern: "^[A-Z_]+$"}, message: {minLength: 1}}}
+    HealthReport.Group: {properties: {remedy: {minLength: 1}, affected: {description: The first 100 entries}}}
+    Traffic: {description: Totals since the broker started. Deleting a topic reduces them. The histogram is cumulative}
+    StatusExchange.GroupLag: {description: One of the 200 largest lags of the groups that the broker coordinates}
+    Views.Disk: {description: "LOW: leaders reject produce requests. EXHAUSTED: followers also stop appending"}
+    Views.TopicDisk: {description: The log sizes of the replicas that responded. Indexes are not included}
+    Views.ActiveReassignments: {properties: {moves: {description: The first 100 entries}}}
+    Views.MetadataPage: {description: From the leader or else from the replica with the highest commit index}
+    Views.PartitionPage: {description: From the leader or else from the replica with the highest commit index}
+    ControllerReply.Description: {properties: {phase: {enum: [CLAIMING, ACTIVE, FENCED]}}}
+    PartitionStatus:
+      properties:
+        state: {enum: [RECOVERING, REBUILDING, RUNNING, FAILED]}
+        role: {enum: [FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER]}
+    ConfiguredValue:
+      properties:
+        value: {type: [string, number, boolean, array]}
+        live: {description: Whether the setting can be changed without a restart (alter-broker-config)}
