@@ -1,18 +1,16 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.QuorumDescription.Role;
-import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -69,7 +67,7 @@ public final class BrokerCommands implements Callable<Integer> {
         @Override
         protected void run(MillraceClient client) {
             List<BrokerListing> brokers = client.admin().listBrokers();
-            console.print(json ? Json.line(out -> write(out, brokers)) : table(brokers) + blockedDrains(brokers));
+            console.print(json ? toJson(brokers).line() : table(brokers) + blockedDrains(brokers));
         }
 
         static String table(List<BrokerListing> brokers) {
@@ -89,21 +87,11 @@ public final class BrokerCommands implements Callable<Integer> {
             return table.toString();
         }
 
-        private static void write(JsonGenerator out, List<BrokerListing> brokers) throws IOException {
-            out.writeStartObject();
-            Json.writeObjects(out, "brokers", brokers, broker -> {
-                out.writeNumberField("id", broker.id());
-                out.writeStringField("client", Objects.toString(broker.address(), ""));
-                out.writeBooleanField("alive", broker.alive());
-                out.writeBooleanField("draining", broker.draining());
-                out.writeStringField("rack", broker.rack().orElse(""));
-                out.writeNumberField("replicas", broker.replicas());
-                out.writeNumberField("leaders", broker.leaders());
-                out.writeNumberField("reassigning", broker.reassigning());
-                out.writeBooleanField("metadataVoter", broker.metadataVoter());
-                out.writeStringField("blockedReason", broker.blockedReason());
-            });
-            out.writeEndObject();
+        private static JsonObject toJson(List<BrokerListing> brokers) {
+            return JsonObject.of("brokers", brokers, broker -> JsonObject.of(broker)
+                    .rename("address", "client")
+                    .with("client", Objects.toString(broker.address(), ""))
+                    .with("rack", broker.rack().orElse("")));
         }
     }
 

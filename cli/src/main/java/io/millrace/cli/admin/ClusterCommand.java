@@ -1,9 +1,8 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
@@ -11,7 +10,6 @@ import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.ClusterDescription.BrokerDescription;
 import io.millrace.client.admin.LeaderRebalancePlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
-import java.io.IOException;
 import java.util.OptionalInt;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -43,7 +41,7 @@ public final class ClusterCommand extends ClientCommand {
     @Override
     protected void run(MillraceClient client) {
         ClusterDescription cluster = client.admin().describeCluster();
-        console.print(json ? Json.line(out -> write(out, cluster)) : table(cluster));
+        console.print(json ? toJson(cluster).line() : table(cluster));
     }
 
     private static String table(ClusterDescription cluster) {
@@ -142,21 +140,11 @@ public final class ClusterCommand extends ClientCommand {
         }
     }
 
-    private static void write(JsonGenerator out, ClusterDescription cluster) throws IOException {
-        out.writeStartObject();
-        out.writeStringField("clusterId", cluster.clusterId());
-        Json.writeOptional(out, "controllerId", cluster.controllerId());
-        Json.writeObjects(out, "brokers", cluster.brokers(), broker -> {
-            out.writeNumberField("id", broker.id());
-            out.writeStringField("client", broker.address().toString());
-            out.writeStringField("http", broker.httpAddress());
-            out.writeBooleanField("alive", broker.alive());
-            Json.writeObjects(out, "listeners", broker.listeners(), listener -> {
-                out.writeStringField("name", listener.name());
-                out.writeStringField("address", listener.address().toString());
-                out.writeStringField("securityProtocol", listener.securityProtocol());
-            });
-        });
-        out.writeEndObject();
+    static JsonObject toJson(BrokerDescription broker) {
+        return JsonObject.of(broker).rename("address", "client").rename("httpAddress", "http");
+    }
+
+    private static JsonObject toJson(ClusterDescription cluster) {
+        return JsonObject.of(cluster).with("brokers", cluster.brokers(), ClusterCommand::toJson);
     }
 }

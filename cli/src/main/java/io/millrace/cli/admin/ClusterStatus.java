@@ -1,7 +1,6 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.admin.BrokerHealth;
 import io.millrace.client.admin.BrokerHealth.Affected;
@@ -13,7 +12,6 @@ import io.millrace.client.admin.ClusterDescription.BrokerDescription;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.protocol.ByteSize;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -245,70 +243,33 @@ final class ClusterStatus {
 
     // ------------------------------------------------------------------------------------------------ JSON output
 
-    void writeTo(JsonGenerator out) throws IOException {
-        out.writeStartObject();
-        out.writeStringField("clusterId", cluster.clusterId());
-        out.writeStringField("at", at.toString());
-        out.writeStringField("status", status().name());
-        Json.writeOptional(out, "controllerId", cluster.controllerId());
-        Json.writeArray(out, "brokers", cluster.brokers(), broker -> write(out, broker));
-        Json.writeArray(out, "topics", topics, topic -> write(out, topic));
-        Json.writeArray(out, "problems", problems, problem -> write(out, problem));
-        out.writeEndObject();
+    JsonObject toJson() {
+        return JsonObject.of("clusterId", cluster.clusterId())
+                .with("at", at)
+                .with("status", status())
+                .with("controllerId", cluster.controllerId())
+                .with("brokers", cluster.brokers(), this::brokerJson)
+                .with("topics", topics, ClusterStatus::topicJson)
+                .with("problems", problems, problem -> JsonObject.of(problem).rename("name", "problem"));
     }
 
-    private void write(JsonGenerator out, BrokerDescription broker) throws IOException {
-        out.writeStartObject();
-        out.writeNumberField("id", broker.id());
-        out.writeStringField("client", broker.address().toString());
-        out.writeStringField("http", broker.httpAddress());
-        out.writeBooleanField("alive", broker.alive());
-        out.writeBooleanField(
-                "draining", listing(broker).filter(BrokerListing::draining).isPresent());
+    private JsonObject brokerJson(BrokerDescription broker) {
         BrokerHealth report = health.get(broker.id());
-        out.writeBooleanField("responsive", report != null);
-        if (report != null) {
-            out.writeStringField("version", report.version());
-            out.writeStringField("status", report.status().name());
-            out.writeNumberField("leaders", report.leaders());
-            out.writeNumberField("replicas", report.replicas());
-            out.writeNumberField("underReplicated", report.underReplicated());
-            out.writeNumberField("lagEntriesMax", report.lagEntriesMax());
-            if (report.diskFreeBytes().isPresent()) {
-                out.writeNumberField("diskFreeBytes", report.diskFreeBytes().getAsLong());
-            }
-            out.writeNumberField("diskReserveBytes", report.diskReserveBytes());
-        }
-        out.writeEndObject();
+        JsonObject json = ClusterCommand.toJson(broker)
+                .without("listeners")
+                .with(
+                        "draining",
+                        listing(broker).filter(BrokerListing::draining).isPresent())
+                .with("responsive", report != null);
+        return report == null
+                ? json
+                : json.withAll(report).without("brokerId").without("problems").withoutNulls();
     }
 
-    private static void write(JsonGenerator out, TopicDescription topic) throws IOException {
-        out.writeStartObject();
-        out.writeStringField("name", topic.name());
-        Json.writeObjects(out, "partitions", topic.partitions(), partition -> {
-            out.writeNumberField("partition", partition.partition());
-            Json.writeOptional(out, "leader", partition.leader());
-            out.writeFieldName("replicas");
-            out.writeArray(
-                    partition.replicas().stream().mapToInt(Integer::intValue).toArray(),
-                    0,
-                    partition.replicas().size());
-        });
-        out.writeEndObject();
-    }
-
-    private static void write(JsonGenerator out, Problem problem) throws IOException {
-        out.writeStartObject();
-        out.writeStringField("problem", problem.name());
-        out.writeStringField("severity", problem.severity().name());
-        out.writeNumberField("count", problem.count());
-        out.writeStringField("since", problem.since().toString());
-        out.writeStringField("remedy", problem.remedy());
-        Json.writeObjects(out, "affected", problem.affected(), resource -> {
-            out.writeStringField("subject", resource.subject());
-            out.writeStringField("detail", resource.detail());
-            out.writeStringField("since", resource.since().toString());
-        });
-        out.writeEndObject();
+    private static JsonObject topicJson(TopicDescription topic) {
+        return JsonObject.of("name", topic.name()).with("partitions", topic.partitions(), partition -> new JsonObject()
+                .with("partition", partition.partition())
+                .with("leader", partition.leader())
+                .with("replicas", partition.replicas()));
     }
 }

@@ -84,7 +84,7 @@ final class ClusterStatusCommand implements Runnable {
                 admin.listTopics(true),
                 admin.describeHealth(cluster.brokers()),
                 Instant.now());
-        return json ? Json.line(status::writeTo) : status.text() + (status.isHealthy() ? rebalanceHint(admin) : "");
+        return json ? status.toJson().line() : status.text() + (status.isHealthy() ? rebalanceHint(admin) : "");
     }
 
     /** Returns a rebalancing hint for a healthy cluster. */

@@ -1,13 +1,11 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.BrokerConfig;
-import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -89,7 +87,7 @@ final class ConfigCommands implements Runnable {
             boolean singleBroker = scope.broker().isPresent();
             console.print(
                     json
-                            ? Json.line(out -> write(out, config, singleBroker, scope.all))
+                            ? toJson(config, singleBroker, scope.all).line()
                             : singleBroker ? settings(config).toString() : overrides(config, scope.all));
         }
 
@@ -123,37 +121,21 @@ final class ConfigCommands implements Runnable {
                     : table.toString();
         }
 
-        private static void write(JsonGenerator out, BrokerConfig config, boolean singleBroker, boolean clusterWideOnly)
-                throws IOException {
-            out.writeStartObject();
+        private static JsonObject toJson(BrokerConfig config, boolean singleBroker, boolean clusterWideOnly) {
             if (singleBroker) {
-                out.writeNumberField("brokerId", config.brokerId());
-                Json.writeObjects(out, "settings", config.settings(), setting -> {
-                    out.writeStringField("key", setting.key());
-                    out.writeStringField("value", setting.value());
-                    out.writeStringField("origin", setting.source());
-                    out.writeStringField("location", setting.location());
-                    out.writeBooleanField("live", setting.dynamic());
-                });
-            } else {
-                out.writeObjectFieldStart("overrides");
-                for (var overrides : config.overrides().entrySet()) {
-                    if (clusterWideOnly && overrides.getKey().isPresent()) {
-                        continue;
-                    }
-                    out.writeObjectFieldStart(
-                            overrides.getKey().isPresent()
-                                    ? "" + overrides.getKey().getAsInt()
-                                    : "all");
-                    for (Map.Entry<String, String> setting :
-                            overrides.getValue().entrySet()) {
-                        out.writeStringField(setting.getKey(), setting.getValue());
-                    }
-                    out.writeEndObject();
-                }
-                out.writeEndObject();
+                return JsonObject.of(config)
+                        .without("overrides")
+                        .with("settings", config.settings(), setting -> JsonObject.of(setting)
+                                .rename("source", "origin")
+                                .rename("dynamic", "live"));
             }
-            out.writeEndObject();
+            JsonObject overrides = new JsonObject();
+            config.overrides().forEach((broker, settings) -> {
+                if (broker.isEmpty() || !clusterWideOnly) {
+                    overrides.with(broker.isPresent() ? "" + broker.getAsInt() : "all", settings);
+                }
+            });
+            return JsonObject.of("overrides", overrides);
         }
     }
 

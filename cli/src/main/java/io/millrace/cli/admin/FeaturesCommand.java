@@ -1,13 +1,11 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.FeatureDescription;
-import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -33,7 +31,7 @@ final class FeaturesCommand extends ClientCommand {
     @Override
     protected void run(MillraceClient client) {
         FeatureDescription features = client.admin().describeFeatures();
-        console.print(json ? Json.line(out -> write(out, features)) : table(features));
+        console.print(json ? toJson(features).line() : table(features));
     }
 
     private static String table(FeatureDescription features) {
@@ -42,15 +40,12 @@ final class FeaturesCommand extends ClientCommand {
         return "feature level " + features.level() + "\n" + table;
     }
 
-    private static void write(JsonGenerator out, FeatureDescription features) throws IOException {
-        out.writeStartObject();
-        out.writeNumberField("featureLevel", features.level());
-        Json.writeObjects(out, "brokers", features.brokers(), broker -> {
-            out.writeNumberField("brokerId", broker.brokerId());
-            out.writeNumberField("levelMin", broker.min());
-            out.writeNumberField("levelMax", broker.max());
-        });
-        out.writeEndObject();
+    private static JsonObject toJson(FeatureDescription features) {
+        return JsonObject.of(features)
+                .rename("level", "featureLevel")
+                .with("brokers", features.brokers(), broker -> JsonObject.of(broker)
+                        .rename("min", "levelMin")
+                        .rename("max", "levelMax"));
     }
 
     @Command(

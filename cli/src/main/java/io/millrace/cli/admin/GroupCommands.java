@@ -1,10 +1,9 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
@@ -15,12 +14,10 @@ import io.millrace.client.admin.GroupListing;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.protocol.TopicPartition;
-import java.io.IOException;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
@@ -70,7 +67,7 @@ public final class GroupCommands implements Runnable {
         @Override
         protected void run(MillraceClient client) {
             List<GroupListing> groups = client.admin().listGroups();
-            console.print(json ? Json.line(out -> write(out, groups)) : table(groups));
+            console.print(json ? toJson(groups).line() : table(groups));
         }
 
         private static String table(List<GroupListing> groups) {
@@ -83,15 +80,8 @@ public final class GroupCommands implements Runnable {
             return table.toString();
         }
 
-        private static void write(JsonGenerator out, List<GroupListing> groups) throws IOException {
-            out.writeStartObject();
-            Json.writeObjects(out, "groups", groups, group -> {
-                out.writeStringField("group", group.groupId());
-                out.writeStringField("state", group.state());
-                out.writeNumberField("members", group.members());
-                out.writeStringField("protocol", group.protocol());
-            });
-            out.writeEndObject();
+        private static JsonObject toJson(List<GroupListing> groups) {
+            return JsonObject.of("groups", groups, group -> JsonObject.of(group).rename("groupId", "group"));
         }
     }
 
@@ -119,7 +109,7 @@ public final class GroupCommands implements Runnable {
             GroupDescription found = client.admin().describeGroup(group);
             console.print(
                     json
-                            ? Json.line(out -> write(out, found))
+                            ? toJson(found).line()
                             : summary(found) + (members ? memberTable(found) : partitionTable(found)));
         }
 
@@ -167,43 +157,16 @@ public final class GroupCommands implements Runnable {
             return text.isEmpty() ? UNKNOWN : text;
         }
 
-        private static void write(JsonGenerator out, GroupDescription group) throws IOException {
-            out.writeStartObject();
-            out.writeStringField("group", group.groupId());
-            out.writeStringField("state", group.state());
-            out.writeStringField("protocol", group.protocol());
-            out.writeNumberField("epoch", group.epoch());
-            out.writeStringField("assignor", group.assignor());
-            Json.writeObjects(out, "members", group.members(), member -> {
-                out.writeStringField("memberId", member.memberId());
-                out.writeStringField("instanceId", member.instanceId());
-                out.writeStringField("rack", member.rack());
-                write(out, "assignment", member.assignment());
-                write(out, "revoking", member.revoking());
-                out.writeBooleanField("temporarilyLeft", member.disconnected());
-            });
-            Json.writeObjects(out, "partitions", group.partitions(), partition -> {
-                out.writeStringField("topic", partition.partition().topic());
-                out.writeNumberField("partition", partition.partition().partition());
-                Json.writeOptional(out, "committedOffset", partition.committedOffset());
-                Json.writeOptional(out, "latestOffset", partition.endOffset());
-                Json.writeOptional(out, "lag", partition.lag());
-                out.writeStringField("metadata", partition.metadata());
-                write(out, "memberId", partition.memberId());
-            });
-            out.writeEndObject();
-        }
-
-        private static void write(JsonGenerator out, String name, Optional<String> text) throws IOException {
-            if (text.isPresent()) {
-                out.writeStringField(name, text.get());
-            } else {
-                out.writeNullField(name);
-            }
-        }
-
-        private static void write(JsonGenerator out, String name, List<TopicPartition> partitions) throws IOException {
-            Json.writeArray(out, name, partitions, partition -> out.writeString(partition.toString()));
+        private static JsonObject toJson(GroupDescription group) {
+            return JsonObject.of(group)
+                    .rename("groupId", "group")
+                    .with("members", group.members(), member -> JsonObject.of(member)
+                            .with("assignment", member.assignment(), TopicPartition::toString)
+                            .with("revoking", member.revoking(), TopicPartition::toString)
+                            .rename("disconnected", "temporarilyLeft"))
+                    .with("partitions", group.partitions(), partition -> JsonObject.of(partition)
+                            .rename("endOffset", "latestOffset")
+                            .order("lag", "metadata", "memberId"));
         }
     }
 

@@ -1,11 +1,10 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.records.QueueConsumeCommand;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
@@ -14,7 +13,6 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.client.queue.ShareGroupListing;
 import io.millrace.protocol.TopicPartition;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -55,17 +53,11 @@ public final class QueueCommands extends CommandGroup {
             List<ShareGroupListing> groups = client.queueAdmin().listGroups();
             Table table = new Table("GROUP", "MEMBERS", "PAUSED");
             groups.forEach(group -> table.row(Text.printable(group.name()), group.members(), group.paused()));
-            console.print(json ? Json.line(out -> write(out, groups)) : table.toString());
+            console.print(json ? toJson(groups).line() : table.toString());
         }
 
-        private static void write(JsonGenerator out, List<ShareGroupListing> groups) throws IOException {
-            out.writeStartObject();
-            Json.writeObjects(out, "groups", groups, group -> {
-                out.writeStringField("group", group.name());
-                out.writeNumberField("members", group.members());
-                out.writeBooleanField("paused", group.paused());
-            });
-            out.writeEndObject();
+        private static JsonObject toJson(List<ShareGroupListing> groups) {
+            return JsonObject.of("groups", groups, group -> JsonObject.of(group).rename("name", "group"));
         }
     }
 
@@ -87,7 +79,7 @@ public final class QueueCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             ShareGroupDescription group = client.queueAdmin().describeGroup(name);
-            console.print(json ? Json.line(out -> write(out, group)) : text(group));
+            console.print(json ? toJson(group).line() : text(group));
         }
 
         private static String text(ShareGroupDescription group) {
@@ -119,33 +111,8 @@ public final class QueueCommands extends CommandGroup {
                     + settingsTable(group.settings());
         }
 
-        private static void write(JsonGenerator out, ShareGroupDescription group) throws IOException {
-            out.writeStartObject();
-            out.writeStringField("group", group.name());
-            out.writeBooleanField("paused", group.paused());
-            out.writeNumberField("coordinator", group.coordinator());
-            out.writeObjectFieldStart("settings");
-            for (Map.Entry<String, String> setting : group.settings().entrySet()) {
-                out.writeStringField(setting.getKey(), setting.getValue());
-            }
-            out.writeEndObject();
-            Json.writeObjects(out, "members", group.members(), member -> {
-                out.writeStringField("memberId", member.memberId());
-                out.writeStringField("clientId", member.clientId());
-                Json.writeArray(out, "topics", member.topics(), out::writeString);
-                out.writeNumberField("leased", member.leased());
-            });
-            Json.writeObjects(out, "partitions", group.partitions(), progress -> {
-                out.writeStringField("topic", progress.partition().topic());
-                out.writeNumberField("partition", progress.partition().partition());
-                out.writeNumberField("startOffset", progress.startOffset());
-                out.writeNumberField("backlog", progress.backlog());
-                out.writeNumberField("leased", progress.leased());
-                out.writeNumberField("delayed", progress.delayed());
-                out.writeNumberField("deadLettered", progress.deadLettered());
-                out.writeNumberField("lost", progress.lost());
-            });
-            out.writeEndObject();
+        private static JsonObject toJson(ShareGroupDescription group) {
+            return JsonObject.of(group).rename("name", "group").order("coordinator", "settings");
         }
     }
 

@@ -1,16 +1,14 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.RouteDescription;
-import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import picocli.CommandLine;
@@ -95,17 +93,15 @@ public final class RouteCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             List<RouteDescription> routes = client.routes().list();
-            console.print(json ? Json.line(out -> writeAll(out, routes)) : table(routes));
+            console.print(
+                    json
+                            ? JsonObject.of("routes", routes, RouteCommands::toJson)
+                                    .line()
+                            : table(routes));
             console.warn(routes.stream()
                     .filter(RouteDescription::accessDenied)
                     .map(route -> "route " + route.name() + " is paused: " + Text.printable(route.error()))
                     .toList());
-        }
-
-        private static void writeAll(JsonGenerator out, List<RouteDescription> routes) throws IOException {
-            out.writeStartObject();
-            Json.writeArray(out, "routes", routes, route -> write(out, route));
-            out.writeEndObject();
         }
     }
 
@@ -121,7 +117,7 @@ public final class RouteCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             RouteDescription route = client.routes().describe(name);
-            console.print(json ? Json.line(out -> write(out, route)) : text(route));
+            console.print(json ? toJson(route).line() : text(route));
         }
 
         private static String text(RouteDescription route) {
@@ -194,26 +190,7 @@ public final class RouteCommands extends CommandGroup {
         return table.toString();
     }
 
-    private static void write(JsonGenerator out, RouteDescription route) throws IOException {
-        out.writeStartObject();
-        out.writeStringField("name", route.name());
-        out.writeStringField("sourceTopic", route.sourceTopic());
-        out.writeStringField("targetTopic", route.targetTopic());
-        out.writeStringField("filter", route.filter());
-        out.writeStringField("state", route.state().name());
-        out.writeNumberField("lag", route.lag());
-        out.writeNumberField("routedRecords", route.routedRecords());
-        out.writeNumberField("filterFailures", route.filterFailures());
-        out.writeNumberField("rejectedRecords", route.rejectedRecords());
-        out.writeNumberField("expiredRecords", route.expiredRecords());
-        out.writeStringField("error", route.error());
-        out.writeStringField("owner", route.owner());
-        out.writeBooleanField("accessDenied", route.accessDenied());
-        Json.writeObjects(out, "partitions", route.partitions(), source -> {
-            out.writeNumberField("partition", source.partition());
-            out.writeNumberField("offset", source.offset());
-            out.writeNumberField("lag", source.lag());
-        });
-        out.writeEndObject();
+    private static JsonObject toJson(RouteDescription route) {
+        return JsonObject.of(route).order("error", "owner", "accessDenied");
     }
 }

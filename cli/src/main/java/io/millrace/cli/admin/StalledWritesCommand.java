@@ -1,13 +1,11 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.StalledWriteListing;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;
@@ -38,7 +36,7 @@ final class StalledWritesCommand extends ClientCommand {
     @Override
     protected void run(MillraceClient client) {
         StalledWriteListing listing = client.admin().listStalledWrites(topic);
-        console.print(json ? Json.line(out -> write(out, listing)) : table(listing));
+        console.print(json ? toJson(listing).line() : table(listing));
     }
 
     private static String table(StalledWriteListing listing) {
@@ -57,20 +55,10 @@ final class StalledWritesCommand extends ClientCommand {
         return table + (missing == 0 ? "" : "the list is incomplete: " + missing + " coordinators did not respond\n");
     }
 
-    private static void write(JsonGenerator out, StalledWriteListing listing) throws IOException {
-        out.writeStartObject();
-        Json.writeObjects(out, "writes", listing.writes(), it -> {
-            out.writeStringField("id", it.id());
-            out.writeStringField("kind", it.kind());
-            out.writeStringField("owner", it.owner());
-            out.writeStringField("source", it.source());
-            out.writeStringField("target", it.target());
-            out.writeStringField("error", it.error());
-            out.writeNumberField("failingMillis", it.failingFor().toMillis());
-            out.writeBooleanField("skippable", it.skippable());
-        });
-        out.writeNumberField("unavailableCoordinators", listing.unavailableCoordinators());
-        out.writeEndObject();
+    private static JsonObject toJson(StalledWriteListing listing) {
+        return JsonObject.of(listing).with("writes", listing.writes(), write -> JsonObject.of(write)
+                .rename("failingFor", "failingMillis")
+                .order("target", "error"));
     }
 
     @Command(name = "skip", mixinStandardHelpOptions = true, description = "Give up records. This cannot be undone.")

@@ -1,10 +1,9 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.records.TrimCommand;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
@@ -16,14 +15,12 @@ import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.TopicName;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -171,7 +168,7 @@ public final class TopicCommands implements Runnable {
                         awaitLeaders(this, client, client.admin().createTopic(newTopic, LEADER_WAIT));
                 console.print(
                         json
-                                ? Json.line(out -> write(out, created))
+                                ? toJson(created).line()
                                 : "created " + topic + ": "
                                         + Text.count(created.partitions().size(), "partition", "partitions")
                                         + ", replication factor "
@@ -184,7 +181,7 @@ public final class TopicCommands implements Runnable {
                 console.err().println("millrace: " + topic + " already exists");
                 if (json) {
                     TopicDescription existing = client.admin().describeTopic(topic);
-                    console.print(Json.line(out -> write(out, existing)));
+                    console.print(toJson(existing).line());
                 }
             }
         }
@@ -207,14 +204,9 @@ public final class TopicCommands implements Runnable {
             List<TopicDescription> topics = client.admin().listTopics(internal);
             console.print(
                     json
-                            ? Json.line(out -> writeAll(out, topics))
+                            ? JsonObject.of("topics", topics, TopicCommands::toJson)
+                                    .line()
                             : topics.stream().map(topic -> topic.name() + "\n").collect(Collectors.joining()));
-        }
-
-        private static void writeAll(JsonGenerator out, List<TopicDescription> topics) throws IOException {
-            out.writeStartObject();
-            Json.writeArray(out, "topics", topics, topic -> write(out, topic));
-            out.writeEndObject();
         }
     }
 
@@ -238,7 +230,7 @@ public final class TopicCommands implements Runnable {
         @Override
         protected void run(MillraceClient client) {
             TopicDescription found = client.admin().describeTopic(topic);
-            console.print(json ? Json.line(out -> write(out, found)) : table(found));
+            console.print(json ? toJson(found).line() : table(found));
             console.warn(warnings(found));
         }
 
@@ -347,7 +339,7 @@ public final class TopicCommands implements Runnable {
             TopicDescription altered = awaitLeaders(this, client, client.admin().alterTopic(change, LEADER_WAIT));
             console.print(
                     json
-                            ? Json.line(out -> write(out, altered))
+                            ? toJson(altered).line()
                             : "altered " + topic + ": "
                                     + Text.count(altered.partitions().size(), "partition", "partitions") + ", "
                                     + formatSettings(altered.configs()) + "\n");
@@ -465,36 +457,13 @@ public final class TopicCommands implements Runnable {
                 .collect(Collectors.joining(", "));
     }
 
-    private static void write(JsonGenerator out, TopicDescription topic) throws IOException {
-        out.writeStartObject();
-        out.writeStringField("name", topic.name());
-        out.writeNumberField("id", topic.id());
-        out.writeStringField("uuid", topic.uuid().toString());
-        out.writeNumberField("replicationFactor", topic.replicationFactor());
-        out.writeObjectFieldStart("settings");
-        for (Map.Entry<String, String> setting : topic.configs().entrySet()) {
-            out.writeStringField(setting.getKey(), setting.getValue());
-        }
-        out.writeEndObject();
-        Json.writeArray(out, "partitions", topic.partitions(), partition -> write(out, partition));
-        Optional<HotPartition> hot = HotPartition.find(topic.partitions());
-        if (hot.isPresent()) {
-            out.writeNumberField("hotPartition", hot.get().partition());
-        }
-        Json.writeArray(out, "warnings", warnings(topic), out::writeString);
-        out.writeEndObject();
-    }
-
-    private static void write(JsonGenerator out, PartitionDescription partition) throws IOException {
-        out.writeStartObject();
-        out.writeNumberField("partition", partition.partition());
-        Json.writeOptional(out, "leader", partition.leader());
-        out.writeNumberField("leaderTerm", partition.leaderTerm());
-        Json.writeArray(out, "replicas", partition.replicas(), out::writeNumber);
-        Json.writeArray(out, "inSyncReplicas", partition.inSyncReplicas(), out::writeNumber);
-        Json.writeOptional(out, "logStartOffset", partition.logStartOffset());
-        Json.writeOptional(out, "highWatermark", partition.highWatermark());
-        Json.writeOptional(out, "sizeBytes", partition.sizeBytes());
-        out.writeEndObject();
+    private static JsonObject toJson(TopicDescription topic) {
+        JsonObject json = JsonObject.of(topic)
+                .rename("configs", "settings")
+                .with("partitions", topic.partitions(), partition -> JsonObject.of(partition)
+                        .order("leaderTerm", "replicas", "inSyncReplicas"))
+                .without("warnings");
+        HotPartition.find(topic.partitions()).ifPresent(hot -> json.with("hotPartition", hot.partition()));
+        return json.with("warnings", warnings(topic));
     }
 }

@@ -1,15 +1,13 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TransactionDescription;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -53,13 +51,13 @@ public final class TransactionCommands extends CommandGroup {
             List<TransactionDescription> found = client.admin().listTransactions().stream()
                     .filter(transaction -> !open || transaction.state().isOpen())
                     .toList();
-            console.print(json ? Json.line(out -> write(out, found)) : table(found));
+            console.print(json ? summaries(found).line() : table(found));
         }
 
-        private static void write(JsonGenerator out, List<TransactionDescription> transactions) throws IOException {
-            out.writeStartObject();
-            Json.writeObjects(out, "transactions", transactions, transaction -> writeSummary(out, transaction));
-            out.writeEndObject();
+        private static JsonObject summaries(List<TransactionDescription> transactions) {
+            return JsonObject.of("transactions", transactions, transaction -> toJson(transaction)
+                    .without("partitions")
+                    .without("groups"));
         }
     }
 
@@ -84,7 +82,7 @@ public final class TransactionCommands extends CommandGroup {
             TransactionDescription found = client.admin().describeTransaction(id);
             console.print(
                     json
-                            ? Json.line(out -> write(out, found))
+                            ? toJson(found).line()
                             : table(List.of(found))
                                     + line("Partitions", found.partitions())
                                     + line("Groups", found.groups()));
@@ -96,17 +94,6 @@ public final class TransactionCommands extends CommandGroup {
                     : items.stream()
                             .map(item -> Text.printable(item.toString()))
                             .collect(Collectors.joining(", ", label + ": ", "\n"));
-        }
-
-        private static void write(JsonGenerator out, TransactionDescription transaction) throws IOException {
-            out.writeStartObject();
-            writeSummary(out, transaction);
-            Json.writeObjects(out, "partitions", transaction.partitions(), partition -> {
-                out.writeStringField("topic", partition.topic());
-                out.writeNumberField("partition", partition.partition());
-            });
-            Json.writeArray(out, "groups", transaction.groups(), out::writeString);
-            out.writeEndObject();
         }
     }
 
@@ -152,13 +139,10 @@ public final class TransactionCommands extends CommandGroup {
         return String.format(Locale.ROOT, "%.1fs", duration.toMillis() / 1000.0);
     }
 
-    private static void writeSummary(JsonGenerator out, TransactionDescription transaction) throws IOException {
-        out.writeStringField("transactionalId", transaction.transactionalId());
-        out.writeStringField("state", transaction.state().name());
-        out.writeNumberField("producerId", transaction.producerId());
-        out.writeNumberField("producerEpoch", transaction.producerEpoch());
-        out.writeNumberField("timeoutMillis", transaction.timeout().toMillis());
-        out.writeNumberField("openMillis", transaction.openFor().toMillis());
-        out.writeNumberField("coordinator", transaction.coordinator());
+    private static JsonObject toJson(TransactionDescription transaction) {
+        return JsonObject.of(transaction)
+                .rename("timeout", "timeoutMillis")
+                .rename("openFor", "openMillis")
+                .order("openMillis", "coordinator");
     }
 }

@@ -1,17 +1,15 @@
 package io.millrace.cli.admin;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.QuorumDescription.Member;
 import io.millrace.client.admin.QuorumDescription.Role;
-import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -63,7 +61,7 @@ final class VoterCommands implements Callable<Integer> {
         @Override
         protected void run(MillraceClient client) {
             QuorumDescription quorum = client.admin().listVoters();
-            console.print(json ? Json.line(out -> write(out, quorum)) : table(quorum));
+            console.print(json ? toJson(quorum).line() : table(quorum));
         }
 
         private static String table(QuorumDescription quorum) {
@@ -77,15 +75,8 @@ final class VoterCommands implements Callable<Integer> {
             return table + "target quorum size: " + quorum.quorumSize() + "\n";
         }
 
-        private static void write(JsonGenerator out, QuorumDescription quorum) throws IOException {
-            out.writeStartObject();
-            Json.writeObjects(out, "members", quorum.members(), member -> {
-                out.writeNumberField("brokerId", member.brokerId());
-                out.writeStringField("role", member.role().name());
-                out.writeBooleanField("alive", member.alive());
-            });
-            out.writeNumberField("quorumSize", quorum.quorumSize());
-            out.writeEndObject();
+        private static JsonObject toJson(QuorumDescription quorum) {
+            return JsonObject.of(quorum).order("members", "quorumSize");
         }
     }
 

@@ -6,6 +6,7 @@ import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
@@ -17,7 +18,6 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.Locale;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -137,9 +137,11 @@ public final class MessageCommands extends CommandGroup {
 
     private static void write(JsonGenerator out, MessageTrace trace) throws IOException {
         out.writeStartObject();
-        out.writeStringField("status", trace.status());
-        out.writeStringField("summary", trace.summary());
-        writePosition(out, trace.partition(), trace.offset());
+        JsonObject.of("status", trace.status())
+                .with("summary", trace.summary())
+                .withAll(trace.partition())
+                .with("offset", trace.offset())
+                .writeFields(out);
         if (trace.message().isPresent()) {
             MessageTrace.Message message = trace.message().get();
             ConsumerRecord record = message.record();
@@ -147,52 +149,16 @@ public final class MessageCommands extends CommandGroup {
             out.writeNumberField("timestampMillis", record.timestampMillis());
             RecordFormat.writeContent(out, record.key(), record.value(), record.headers());
             out.writeEndObject();
-            out.writeBooleanField("recordTruncated", message.truncated());
-            out.writeNumberField("valueBytes", message.valueBytes());
-            out.writeNumberField("term", message.term());
-            out.writeStringField("transaction", message.transaction());
+            JsonObject.of(message)
+                    .without("record")
+                    .rename("truncated", "recordTruncated")
+                    .writeFields(out);
         }
-        Json.writeObjects(out, "replicas", trace.replicas(), replica -> {
-            out.writeNumberField("brokerId", replica.brokerId());
-            out.writeBooleanField("leader", replica.leader());
-            out.writeStringField("state", replica.state());
-        });
-        Json.writeObjects(out, "consumerGroups", trace.consumerGroups(), group -> {
-            out.writeStringField("group", group.group());
-            out.writeBooleanField("passed", group.passed());
-            out.writeNumberField("committedOffset", group.committedOffset());
-            out.writeStringField("summary", group.summary());
-        });
-        Json.writeObjects(out, "shareGroups", trace.shareGroups(), group -> {
-            out.writeStringField("group", group.group());
-            out.writeStringField("state", group.state());
-            out.writeStringField("summary", group.summary());
-            out.writeNumberField("deliveryCount", group.deliveryCount());
-            out.writeStringField("memberId", group.memberId());
-            out.writeStringField("clientId", group.clientId());
-            out.writeNumberField("deadlineMillis", group.deadlineMillis());
-            writeOptional(out, "blockedBy", group.blockedBy());
-            writeOptional(out, "deadLetter", group.deadLetter());
-            out.writeStringField("failureReason", group.failureReason());
-        });
-        Json.writeArray(out, "warnings", trace.warnings(), out::writeString);
+        JsonObject.of("replicas", trace.replicas())
+                .with("consumerGroups", trace.consumerGroups())
+                .with("shareGroups", trace.shareGroups())
+                .with("warnings", trace.warnings())
+                .writeFields(out);
         out.writeEndObject();
-    }
-
-    private static void writeOptional(JsonGenerator out, String name, Optional<MessageTrace.Position> position)
-            throws IOException {
-        if (position.isEmpty()) {
-            out.writeNullField(name);
-        } else {
-            out.writeObjectFieldStart(name);
-            writePosition(out, position.get().partition(), position.get().offset());
-            out.writeEndObject();
-        }
-    }
-
-    private static void writePosition(JsonGenerator out, TopicPartition partition, long offset) throws IOException {
-        out.writeStringField("topic", partition.topic());
-        out.writeNumberField("partition", partition.partition());
-        out.writeNumberField("offset", offset);
     }
 }

@@ -6,6 +6,7 @@ import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.cli.support.TopicArgument;
@@ -163,14 +164,12 @@ public final class ScheduledCommands extends CommandGroup {
 
     private static void write(JsonGenerator out, ScheduledMessage message) throws IOException {
         out.writeStartObject();
-        out.writeStringField("id", message.id());
-        out.writeStringField("topic", message.topic());
-        out.writeNumberField("partition", message.partition());
-        out.writeStringField("state", message.state().name());
-        out.writeNumberField("deliverAtMillis", message.deliverAt().toEpochMilli());
-        out.writeNumberField("sizeBytes", message.sizeBytes());
-        out.writeStringField("producerGroup", message.producerGroup());
-        out.writeNumberField("checks", message.checks());
+        JsonObject.of(message)
+                .rename("deliverAt", "deliverAtMillis")
+                .with("deliverAtMillis", message.deliverAt().toEpochMilli())
+                .order("deliverAtMillis", "sizeBytes")
+                .without("record")
+                .writeFields(out);
         if (message.record().isPresent()) {
             ProducerRecord record = message.record().get();
             RecordFormat.writeContent(out, record.key(), record.value(), record.headers());

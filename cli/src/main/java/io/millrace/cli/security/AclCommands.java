@@ -1,12 +1,11 @@
 package io.millrace.cli.security;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SecurityAdmin.AclCheck;
@@ -17,7 +16,6 @@ import io.millrace.protocol.security.Acl.Permission;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -52,18 +50,6 @@ public final class AclCommands extends CommandGroup {
                 .addSubcommand(new Remove(console))
                 .addSubcommand(new ListAll(console))
                 .addSubcommand(new Check(console));
-    }
-
-    private static void write(JsonGenerator out, Acl acl) throws IOException {
-        out.writeStartObject();
-        out.writeStringField("principal", acl.principal().toString());
-        out.writeStringField("host", acl.host());
-        out.writeStringField("operation", acl.operation().name());
-        out.writeStringField("permission", acl.permission().name());
-        out.writeStringField("resourceType", acl.resourceType().name());
-        out.writeStringField("resourceName", acl.resourceName());
-        out.writeStringField("patternType", acl.patternType().name());
-        out.writeEndObject();
     }
 
     /** A command whose options describe one rule for each principal, resource and operation. */
@@ -242,11 +228,7 @@ public final class AclCommands extends CommandGroup {
                     .filter(acl -> named.isEmpty() || named.stream().anyMatch(acl::appliesTo))
                     .toList();
             if (json) {
-                console.print(Json.line(out -> {
-                    out.writeStartObject();
-                    Json.writeArray(out, "acls", acls, acl -> write(out, acl));
-                    out.writeEndObject();
-                }));
+                console.print(JsonObject.of("acls", acls).line());
                 return;
             }
             Table table = new Table("RESOURCE", "NAME", "PATTERN", "PRINCIPAL", "HOST", "OPERATION", "PERMISSION");
@@ -311,16 +293,7 @@ public final class AclCommands extends CommandGroup {
                     .checkAcl(principal, host, operation, resources.resources().get(0));
             allowed = decision.allowed();
             if (json) {
-                console.report(Json.line(out -> {
-                    out.writeStartObject();
-                    out.writeBooleanField("allowed", decision.allowed());
-                    out.writeBooleanField("superUser", decision.superUser());
-                    if (decision.rule().isPresent()) {
-                        out.writeFieldName("rule");
-                        write(out, decision.rule().get());
-                    }
-                    out.writeEndObject();
-                }));
+                console.report(JsonObject.of(decision).withoutNulls().line());
                 return;
             }
             String user = principal == null ? "the caller" : principal.toString();

@@ -1,16 +1,14 @@
 package io.millrace.cli.security;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.protocol.ByteSize;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
-import java.io.IOException;
 import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -169,32 +167,13 @@ public final class QuotaCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             Map<Principal, Quota> quotas = client.security().listQuotas();
-            console.print(json ? Json.line(out -> write(out, quotas)) : table(quotas));
+            console.print(json ? toJson(quotas).line() : table(quotas));
         }
 
-        private static void write(JsonGenerator out, Map<Principal, Quota> quotas) throws IOException {
-            out.writeStartObject();
-            out.writeArrayFieldStart("quotas");
-            for (Map.Entry<Principal, Quota> entry : quotas.entrySet()) {
-                Quota quota = entry.getValue();
-                out.writeStartObject();
-                out.writeStringField("principal", entry.getKey().toString());
-                if (quota.produceBytesPerSecond().isPresent()) {
-                    out.writeNumberField(
-                            "produceBytesPerSecond",
-                            quota.produceBytesPerSecond().getAsLong());
-                }
-                if (quota.fetchBytesPerSecond().isPresent()) {
-                    out.writeNumberField(
-                            "fetchBytesPerSecond", quota.fetchBytesPerSecond().getAsLong());
-                }
-                if (quota.connections().isPresent()) {
-                    out.writeNumberField("connections", quota.connections().getAsInt());
-                }
-                out.writeEndObject();
-            }
-            out.writeEndArray();
-            out.writeEndObject();
+        private static JsonObject toJson(Map<Principal, Quota> quotas) {
+            return JsonObject.of("quotas", quotas.entrySet(), quota -> JsonObject.of("principal", quota.getKey())
+                    .withAll(quota.getValue())
+                    .withoutNulls());
         }
     }
 

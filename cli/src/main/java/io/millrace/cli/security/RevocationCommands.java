@@ -1,9 +1,8 @@
 package io.millrace.cli.security;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
 import io.millrace.protocol.security.CertificateId;
@@ -104,20 +103,7 @@ final class RevocationCommands {
             Table table = new Table("SERIAL", "ISSUER");
             revoked.forEach(
                     entry -> table.row(entry.serialNumber(), entry.issuer().isEmpty() ? "*" : entry.issuer()));
-            console.print(json ? Json.line(out -> write(out, revoked)) : table.toString());
-        }
-
-        private static void write(JsonGenerator out, List<CertificateId> revoked) throws IOException {
-            out.writeStartObject();
-            out.writeArrayFieldStart("certificates");
-            for (CertificateId entry : revoked) {
-                out.writeStartObject();
-                out.writeStringField("serialNumber", entry.serialNumber());
-                out.writeStringField("issuer", entry.issuer());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
-            out.writeEndObject();
+            console.print(json ? JsonObject.of("certificates", revoked).line() : table.toString());
         }
     }
 }

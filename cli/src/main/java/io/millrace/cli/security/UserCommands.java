@@ -4,7 +4,7 @@ import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Secrets;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
@@ -179,14 +179,9 @@ public final class UserCommands extends CommandGroup {
                 console.print(table.toString());
                 return;
             }
-            console.print(Json.line(out -> {
-                out.writeStartObject();
-                Json.writeObjects(out, "users", users, user -> {
-                    out.writeStringField("name", user.name());
-                    out.writeBooleanField("superUser", user.superUser());
-                });
-                out.writeEndObject();
-            }));
+            console.print(
+                    JsonObject.of("users", users, user -> JsonObject.of(user).without("mechanisms"))
+                            .line());
         }
     }
 }

@@ -2,7 +2,7 @@ package io.millrace.cli.security;
 
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SecurityAdmin.Identity;
 import io.millrace.protocol.security.Principal;
@@ -27,13 +27,7 @@ public final class WhoAmICommand extends ClientCommand {
     protected void run(MillraceClient client) {
         Identity identity = client.security().identity();
         if (json) {
-            console.print(Json.line(out -> {
-                out.writeStartObject();
-                out.writeStringField("principal", identity.principal().toString());
-                out.writeStringField("mechanism", identity.mechanism());
-                out.writeBooleanField("superUser", identity.superUser());
-                out.writeEndObject();
-            }));
+            console.print(JsonObject.of(identity).line());
         } else if (identity.principal().equals(Principal.ANONYMOUS)
                 && identity.mechanism().equals("none")) {
             console.print(identity.principal() + " (security is disabled)\n");

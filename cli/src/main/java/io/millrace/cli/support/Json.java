@@ -6,8 +6,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.util.OptionalInt;
-import java.util.OptionalLong;
 
 /**
  * A writer for single-line JSON documents. It uses only Jackson's streaming API, because data binding would double the
@@ -56,19 +54,5 @@ public final class Json {
             fields.write(item);
             out.writeEndObject();
         });
-    }
-
-    /** Writes a number field, which is null if the value is absent. */
-    public static void writeOptional(JsonGenerator out, String name, OptionalLong value) throws IOException {
-        if (value.isPresent()) {
-            out.writeNumberField(name, value.getAsLong());
-        } else {
-            out.writeNullField(name);
-        }
-    }
-
-    /** Writes a number field, which is null if the value is absent. */
-    public static void writeOptional(JsonGenerator out, String name, OptionalInt value) throws IOException {
-        writeOptional(out, name, value.isPresent() ? OptionalLong.of(value.getAsInt()) : OptionalLong.empty());
     }
 }
