@@ -53,6 +53,7 @@ class PurityTest {
             .resideInAnyPackage(
                     "io.millrace.controller.balance..",
                     "io.millrace.controller.metadata..",
+                    "io.millrace.protocol",
                     "java.lang",
                     "java.util",
                     "java.util.function",
@@ -71,6 +72,7 @@ class PurityTest {
                     "io.millrace.controller.placement..",
                     "io.millrace.controller.balance..",
                     "io.millrace.controller.metadata..",
+                    "io.millrace.protocol",
                     "java.lang",
                     "java.util",
                     "java.util.function",
