@@ -7,10 +7,10 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import com.google.protobuf.ByteString;
 import io.millrace.coordinator.format.GroupCommand;
-import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.coordinator.runtime.CoordinatorJson;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -132,9 +132,8 @@ class OrphanedTransactionTest {
                 .setCommit(GroupCommand.Commit.newBuilder().setGroup(NAME).addOffsets(offset))
                 .setProducerId(ORPHAN)
                 .setTransactionNumber(1);
-        Payload command = new CoordinatorJson<>(GroupCommand.class, GroupReply.class)
-                .encodeCommand(
-                        GroupCommand.newBuilder().setTransactionalCommit(commit).build());
+        Payload command = CommonMessages.call(
+                GroupCommand.newBuilder().setTransactionalCommit(commit).build(), Owner.NONE, "");
         int index = KeyPartitioner.forKey(Bytes.utf8(NAME), groups.getPartitionsCount());
         send(
                 broker,

@@ -5,8 +5,10 @@ import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.StalledWritesCommand;
+import io.millrace.coordinator.format.StalledWritesReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
-import io.millrace.coordinator.runtime.StalledRecord;
 import io.millrace.coordinator.runtime.StalledWrites;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.routing.PartitionGateway;
@@ -18,6 +20,7 @@ import io.millrace.protocol.v1.ListStalledWritesRequest;
 import io.millrace.protocol.v1.ListStalledWritesResponse;
 import io.millrace.protocol.v1.SkipStalledWriteRequest;
 import io.millrace.protocol.v1.SkipStalledWriteResponse;
+import io.millrace.protocol.v1.StalledWrite;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +38,7 @@ public final class StalledWriteApi {
     private final AccessControl access;
     private final PartitionGateway gateway;
     private final RequestTimeouts timeouts;
-    private final Map<String, CoordinatorClient<StalledWrites.Command, StalledWrites.Reply>> clients = new TreeMap<>();
+    private final Map<String, CoordinatorClient<StalledWritesCommand, StalledWritesReply>> clients = new TreeMap<>();
 
     public StalledWriteApi(
             AccessControl access,
@@ -49,7 +52,7 @@ public final class StalledWriteApi {
         for (String topic : List.of(TopicName.SHARES, TopicName.SCHEDULER, TopicName.ROUTES, TopicName.TRANSACTIONS)) {
             clients.put(
                     topic,
-                    new CoordinatorClient<>(topic, StalledWrites.MESSAGES, topics::metadata, gateway, controller));
+                    new CoordinatorClient<>(topic, StalledWritesReply.parser(), topics::metadata, gateway, controller));
         }
     }
 
@@ -57,7 +60,9 @@ public final class StalledWriteApi {
     public CompletionStage<ListStalledWritesResponse> list(ListStalledWritesRequest request, RequestContext caller) {
         access.require(caller, Operation.ALTER, Resource.CLUSTER);
         long deadline = gateway.nowMillis() + Math.min(LIST_TIMEOUT_MILLIS, timeouts.timeoutMillis(caller));
-        var command = new StalledWrites.ListStalled(ClientText.escape(request.getTopic()));
+        var command = StalledWritesCommand.newBuilder()
+                .setListTopic(ClientText.escape(request.getTopic()))
+                .build();
         var response = CompletableFuture.completedStage(ListStalledWritesResponse.newBuilder());
         for (var client : clients.values()) {
             response = response.thenCombine(
@@ -86,31 +91,22 @@ public final class StalledWriteApi {
         TopicMetadata topic = client.topic()
                 .filter(it -> partition < it.partitionCount())
                 .orElseThrow(StalledWrites.UNKNOWN_ID::asException);
-        var command = new StalledWrites.SkipStalled(id);
+        var command = StalledWritesCommand.newBuilder().setSkipId(id).build();
         return client.send(topic, partition, command, CoordinatorClient.CommandKind.WRITE, 0, deadline)
                 .thenApply(StalledWriteApi::records)
                 .thenApply(none -> SkipStalledWriteResponse.getDefaultInstance());
     }
 
-    private static List<StalledRecord> records(StalledWrites.Reply reply) {
-        StalledWrites.Result result = (StalledWrites.Result) reply;
-        if (result.error().isPresent()) {
-            throw result.error().get().asException();
+    private static List<StalledWrite> records(StalledWritesReply reply) {
+        if (reply.hasError()) {
+            throw CommonMessages.decode(reply.getError()).asException();
         }
-        return result.records();
+        return reply.getWritesList();
     }
 
     private static ListStalledWritesResponse.Builder add(
-            ListStalledWritesResponse.Builder response, List<Optional<List<StalledRecord>>> results) {
-        results.stream().flatMap(Optional::stream).flatMap(List::stream).forEach(it -> response.addWritesBuilder()
-                .setId(it.id())
-                .setKind(it.description().kind())
-                .setOwner(it.description().owner())
-                .setSource(it.description().source())
-                .setTarget(it.description().target())
-                .setFailingMillis(it.failingMillis())
-                .setError(it.error())
-                .setSkippable(it.skippable()));
+            ListStalledWritesResponse.Builder response, List<Optional<List<StalledWrite>>> results) {
+        results.stream().flatMap(Optional::stream).forEach(response::addAllWrites);
         int unavailable = Collections.frequency(results, Optional.empty());
         return response.setUnavailableCoordinators(response.getUnavailableCoordinators() + unavailable);
     }

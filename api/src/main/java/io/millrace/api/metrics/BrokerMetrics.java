@@ -108,7 +108,8 @@ public final class BrokerMetrics implements AutoCloseable {
     /** Registers and returns the counter of the coordinator records that cannot be replayed for a reason. */
     public Counter unreadableCoordinatorRecords(String reason) {
         return Counter.builder("millrace.coordinator.unreadable.records")
-                .description("Records that a coordinator could not read: malformed, unknown_type or lost_payload.")
+                .description(
+                        "Records that a coordinator could not read: malformed, unknown_type, lost_payload or invariant.")
                 .tag("reason", reason)
                 .register(registry);
     }

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.group;
 
+import com.google.protobuf.Parser;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredGroupRecord;
@@ -8,7 +9,6 @@ import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupRecords;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
@@ -23,8 +23,6 @@ import io.millrace.protocol.TopicName;
  */
 public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer)
         implements CoordinatorType<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> {
-    static final CoordinatorJson<GroupCommand, GroupReply> MESSAGES =
-            new CoordinatorJson<>(GroupCommand.class, GroupReply.class);
 
     @Override
     public String topic() {
@@ -37,8 +35,8 @@ public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry
     }
 
     @Override
-    public CoordinatorJson<GroupCommand, GroupReply> messages() {
-        return MESSAGES;
+    public Parser<GroupCommand> commands() {
+        return GroupCommand.parser();
     }
 
     @Override

@@ -68,8 +68,8 @@ public final class GroupCoordinatorClient {
             PartitionGateway gateway,
             ControllerClient controllerClient,
             GroupStateMachine.Limits limits) {
-        this.coordinators = new CoordinatorClient<>(
-                TopicName.GROUPS, GroupCoordinator.MESSAGES, metadata, gateway, controllerClient);
+        this.coordinators =
+                new CoordinatorClient<>(TopicName.GROUPS, GroupReply.parser(), metadata, gateway, controllerClient);
         this.gateway = gateway;
         this.limits = limits;
     }

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.route;
 
+import com.google.protobuf.Parser;
 import io.millrace.coordinator.format.RouteCommand;
 import io.millrace.coordinator.format.RouteReply;
 import io.millrace.coordinator.format.StoredRouteRecord;
@@ -8,7 +9,6 @@ import io.millrace.coordinator.route.state.RouteEffect;
 import io.millrace.coordinator.route.state.RouteRecords;
 import io.millrace.coordinator.route.state.RouteStateMachine;
 import io.millrace.coordinator.route.state.StepResult;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
@@ -64,8 +64,8 @@ public final class RouteCoordinator
     }
 
     @Override
-    public CoordinatorJson<RouteCommand, RouteReply> messages() {
-        return RouteCoordinatorClient.MESSAGES;
+    public Parser<RouteCommand> commands() {
+        return RouteCommand.parser();
     }
 
     @Override
@@ -114,7 +114,7 @@ public final class RouteCoordinator
 
     /** The state machine repeats a copy itself, because the route may be deleted or a record skipped meanwhile. */
     @Override
-    public Optional<Effect.Result> failureCommand(Effect effect, Throwable cause) {
+    public Optional<Effect.Result> failureResult(Effect effect, Throwable cause) {
         return effect instanceof RouteEffect.Step step && step.writesMessages()
                 ? Optional.of(
                         new RouteEffect.StepEnded(step, new StepResult.Failed(String.valueOf(cause.getMessage()))))

@@ -8,7 +8,6 @@ import io.millrace.coordinator.route.state.RouteStateMachine;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionGateway;
@@ -26,15 +25,14 @@ import java.util.function.Supplier;
 
 /** A client of the route coordinator, on any broker. Its stages fail with an {@code ApiException}. Thread-safe. */
 public final class RouteCoordinatorClient {
-    static final CoordinatorJson<RouteCommand, RouteReply> MESSAGES =
-            new CoordinatorJson<>(RouteCommand.class, RouteReply.class);
 
     private final CoordinatorClient<RouteCommand, RouteReply> coordinator;
     private final PartitionGateway gateway;
 
     public RouteCoordinatorClient(
             Supplier<ClusterMetadata> metadata, PartitionGateway gateway, ControllerClient controller) {
-        this.coordinator = new CoordinatorClient<>(TopicName.ROUTES, MESSAGES, metadata, gateway, controller);
+        this.coordinator =
+                new CoordinatorClient<>(TopicName.ROUTES, RouteReply.parser(), metadata, gateway, controller);
         this.gateway = gateway;
     }
 

@@ -7,20 +7,30 @@ import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import io.millrace.coordinator.format.CoordinatorCall;
 import io.millrace.coordinator.format.EncodedError;
 import io.millrace.coordinator.format.Identity;
 import io.millrace.coordinator.format.PartitionRef;
+import io.millrace.coordinator.format.StalledWritesCommand;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.RunAs;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.serialization.SerialName;
 import io.millrace.protocol.PartitionKey;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
 
-/** Conversions between the broker's value types and the messages of {@code common.proto}. Thread-safe. */
+/** Conversions between the broker's value types and the messages that all coordinators share. Thread-safe. */
 public final class CommonMessages {
+    /** The error for a command that only a later version knows. */
+    public static final ApiError UNKNOWN_COMMAND =
+            new ApiError.InvalidRequest("request", "is unknown to the coordinator");
+
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
     private interface NamedError {}
 
@@ -82,6 +92,27 @@ public final class CommonMessages {
             return ERRORS.readValue(error.getCbor().toByteArray(), ApiError.class);
         } catch (IOException e) {
             return new ApiError.CoordinatorUnavailable("the coordinator's error is unknown to this broker's version");
+        }
+    }
+
+    /** Returns the request that carries a command to its coordinator. */
+    public static Payload call(Message command, Owner caller, String tenant) {
+        CoordinatorCall.Builder call =
+                CoordinatorCall.newBuilder().setCaller(encode(caller)).setTenant(tenant);
+        if (command instanceof StalledWritesCommand stalled) {
+            call.setStalledWrites(stalled);
+        } else {
+            call.setCommand(command.toByteString());
+        }
+        return Payload.wrap(call.build().toByteArray());
+    }
+
+    /** @throws IllegalArgumentException if the payload is malformed */
+    public static <M> M parse(Parser<M> parser, Payload payload) {
+        try {
+            return parser.parseFrom(payload.array(), payload.arrayOffset(), payload.sizeBytes());
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("cannot decode a coordinator's message", e);
         }
     }
 }

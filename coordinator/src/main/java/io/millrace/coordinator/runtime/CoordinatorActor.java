@@ -8,12 +8,18 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.coordinator.format.CoordinatorCall;
+import io.millrace.coordinator.format.StalledWritesCommand;
+import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.model.Payload;
@@ -25,11 +31,14 @@ import io.millrace.partition.replica.api.PartitionReply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
@@ -52,7 +61,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Its writes are fenced by its term. The decisions of a deposed coordinator are never committed after its successor
  * has loaded the log.
  */
-public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMessage> {
+public final class CoordinatorActor<C, R, P extends Message> extends AbstractBehavior<ReplicaMessage> {
     private static final int READ_BYTES = 1 << 20;
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(2);
     private static final int ERROR_CHARS_MAX = 500;
@@ -114,6 +123,12 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private final Map<Object, Deferred<P>> deferred = new HashMap<>();
     private final List<Runnable> capacityRemovals = new ArrayList<>();
 
+    /** The keys with a violated invariant in this term. Each cost a reload of the log, which limits their number. */
+    private final Set<String> suspectKeys = new HashSet<>();
+
+    /** The keys that have failed again, until the records that mark them as damaged are committed. */
+    private final Set<String> keysToDamage = new TreeSet<>();
+
     // At most one of these two is set. Neither is set between a failure and the next attempt to load.
     private @Nullable Loading loading;
     private @Nullable Serving<C, R, P> serving;
@@ -130,7 +145,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
      * @param partition the actor of that replica
      * @param whenReady run when the coordinator can serve requests
      */
-    public static <C, R, P> Behavior<ReplicaMessage> create(
+    public static <C, R, P extends Message> Behavior<ReplicaMessage> create(
             CoordinatorType<C, R, P> type,
             ReplicaId replica,
             long term,
@@ -199,6 +214,9 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
             scheduleExpiry();
         } catch (RuntimeException e) {
             getContext().getLog().error("The coordinator of {} failed and will load its log again", replica, e);
+            if (e instanceof InvariantViolation violation && !suspectKeys.add(violation.key())) {
+                keysToDamage.add(violation.key());
+            }
             unload(PartitionReply.OutcomeUnknown::new, Backoff.FAULT.delay());
         }
         return this;
@@ -271,6 +289,8 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         if (load.offset < load.endOffset || !metadata.caughtUp()) {
             return;
         }
+        List<R> damage = keysToDamage.stream().map(type.records()::damaged).toList();
+        damage.forEach(load.loader::replay);
         CoordinatorStateMachine<C, R, P> machine = load.loader.finish(nowMillis());
         Checkpointer<R> checkpointer = new Checkpointer<>(
                 machine, type.records(), writes, settings.limits().checkpointBytes(), this::truncateBefore);
@@ -281,8 +301,24 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         machine.capacities().forEach(this::publish);
         publish(waits);
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
+        damage.forEach(record -> writeDamage(current, record, load.endOffset));
         apply(current, machine.metadataChanged(metadata.metadata(), nowMillis()));
         whenReady.run();
+    }
+
+    /** The mark is stored, because later records of the key, such as its reset, assume it. */
+    private void writeDamage(Serving<C, R, P> current, R record, long offset) {
+        String key = type.records().key(record);
+        getContext()
+                .getLog()
+                .error(
+                        "Marking '{}' of {} as damaged, because it has violated an invariant twice",
+                        ClientText.escape(key),
+                        replica);
+        settings.observer()
+                .onUnreadable(replica.topic(), replica.partition(), offset, CoordinatorSettings.Unreadable.INVARIANT);
+        apply(current, new StateChange<>(List.of(record), List.of()));
+        writes.afterCommit(0, () -> keysToDamage.remove(key), failure -> {});
     }
 
     /** Discards the state, which may be ahead of the log, and loads it again after a delay. */
@@ -347,16 +383,25 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private void onCoordinate(Coordinate request) {
         Caller caller = new Caller(request.requestId(), request.replyTo());
-        CoordinatorJson.Call<C> call;
+        CoordinatorCall call;
+        C command;
         try {
-            call = type.messages().decodeCall(request.request());
-        } catch (IllegalArgumentException e) {
-            ifAccepted(caller, current -> onRuntimeCommand(current, caller, request.request(), e));
+            call = CommonMessages.parse(CoordinatorCall.parser(), request.request());
+            command = type.commands().parseFrom(call.getCommand());
+        } catch (IllegalArgumentException | InvalidProtocolBufferException e) {
+            getContext().getLog().warn("Received a malformed command for {}", replica, e);
+            ifAccepted(caller, current -> respond(caller, type.rejected(CommonMessages.UNKNOWN_COMMAND)));
             return;
         }
+        if (call.hasStalledWrites()) {
+            ifAccepted(caller, current -> onStalledWritesCommand(current, caller, call.getStalledWrites()));
+            return;
+        }
+        Owner owner = CommonMessages.decode(call.getCaller()).owner();
         long waitUntilMillis = nowMillis() + request.maxWaitMillis();
-        Runnable handler = () -> ifAccepted(caller, current -> handle(current, caller, call, waitUntilMillis));
-        if (!commands.offer(call.tenant(), request.request().sizeBytes(), handler)) {
+        Runnable handler =
+                () -> ifAccepted(caller, current -> handle(current, caller, command, owner, waitUntilMillis));
+        if (!commands.offer(new Tenant(call.getTenant()), request.request().sizeBytes(), handler)) {
             caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
         }
     }
@@ -372,41 +417,28 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
     }
 
-    private void handle(Serving<C, R, P> current, Caller caller, CoordinatorJson.Call<C> call, long waitUntilMillis) {
+    private void handle(Serving<C, R, P> current, Caller caller, C command, Owner owner, long waitUntilMillis) {
         try {
-            Decision<R, P> decision = current.machine().handle(call.command(), call.caller(), nowMillis());
+            Decision<R, P> decision = current.machine().handle(command, owner, nowMillis());
             apply(current, decision.change());
             if (decision.deferral().isPresent()) {
-                defer(
-                        caller,
-                        call.caller(),
-                        decision.reply(),
-                        decision.deferral().get(),
-                        waitUntilMillis - nowMillis());
+                defer(caller, owner, decision.reply(), decision.deferral().get(), waitUntilMillis - nowMillis());
             } else {
                 respond(caller, decision.reply());
             }
         } catch (RuntimeException e) {
             // The router does not retry this response, so the command cannot unload the coordinator repeatedly.
-            Payload error = type.messages()
-                    .encodeReply(type.rejected(new ApiError.InternalServerError("coordinator of " + replica)));
+            P reply = type.rejected(new ApiError.InternalServerError("coordinator of " + replica));
+            Payload error = Payload.wrap(reply.toByteArray());
             caller.respond(id -> new PartitionReply.Coordinated(id, error));
             throw e;
         }
     }
 
-    private void onRuntimeCommand(Serving<C, R, P> current, Caller caller, Payload request, Exception typeError) {
-        StalledWrites.Command command;
-        try {
-            command = StalledWrites.MESSAGES.decodeCommand(request);
-        } catch (IllegalArgumentException e) {
-            getContext().getLog().warn("Received a command for {} that this version cannot decode", replica, typeError);
-            respond(caller, type.rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")));
-            return;
-        }
-        StalledWrites.Reply reply = stalledWrites(current).handle(command, change -> apply(current, change));
+    private void onStalledWritesCommand(Serving<C, R, P> current, Caller caller, StalledWritesCommand command) {
+        StalledWritesReply reply = stalledWrites(current).handle(command, change -> apply(current, change));
         reportStalled();
-        respond(caller, StalledWrites.MESSAGES.encodeReply(reply), caller::respond);
+        respond(caller, reply);
     }
 
     private void apply(Serving<C, R, P> current, StateChange<R, P> change) {
@@ -444,23 +476,21 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     }
 
     private void onEffectEnded(
-            Serving<C, R, P> origin, EffectQueue.Attempt attempt, Optional<?> result, @Nullable Throwable thrown) {
+            Serving<C, R, P> origin,
+            EffectQueue.Attempt attempt,
+            Optional<Effect.Result> result,
+            @Nullable Throwable thrown) {
         if (thrown == null) {
             origin.effects().onSucceeded(attempt);
-            result.ifPresent(command -> handleResult(origin, command));
+            result.ifPresent(it -> handleResult(origin, it));
         } else if (origin.equals(serving)) {
             onEffectFailed(origin, attempt, ApiException.unwrap(thrown));
         }
     }
 
-    @SuppressWarnings("unchecked")
-    private void handleResult(Serving<C, R, P> origin, Object result) {
+    private void handleResult(Serving<C, R, P> origin, Effect.Result result) {
         if (origin.equals(serving)) {
-            apply(
-                    origin,
-                    result instanceof Effect.Result it
-                            ? origin.machine().effectEnded(it, nowMillis())
-                            : origin.machine().handle((C) result, nowMillis()).change());
+            apply(origin, origin.machine().effectEnded(result, nowMillis()));
         }
     }
 
@@ -468,10 +498,10 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         Effect effect = attempt.effect();
         String error = ClientText.escape(settings.observer().describe(cause), ERROR_CHARS_MAX);
         EffectQueue.Failure failure = origin.effects().onFailed(attempt, error, nowMillis());
-        Optional<?> command = type.failureCommand(effect, cause);
-        Runnable retry = () -> command.ifPresentOrElse(
+        Optional<Effect.Result> result = type.failureResult(effect, cause);
+        Runnable retry = () -> result.ifPresentOrElse(
                 it -> handleResult(origin, it), () -> origin.effects().add(effect));
-        if (failure.isFirst() && command.isPresent()) {
+        if (failure.isFirst() && result.isPresent()) {
             retry.run(); // lets the state machine start the work that waits behind the effect
         } else {
             timers.startSingleTimer(new EffectEnded(retry), Duration.ofMillis(failure.backoffMillis(nowMillis())));
@@ -502,8 +532,8 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     // Responses.
 
     /** Responds after all pending records are committed, so that no client sees uncommitted state. */
-    private void respond(Caller caller, P reply) {
-        respond(caller, type.messages().encodeReply(reply), caller::respond);
+    private void respond(Caller caller, Message reply) {
+        respond(caller, reply, caller::respond);
     }
 
     /** A deferred command may have taken effect already, so the rejection of a later write does not apply to it. */
@@ -511,11 +541,12 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         Caller caller = waiting.caller();
         respond(
                 caller,
-                type.messages().encodeReply(reply),
+                reply,
                 error -> caller.respond(waiting.repeatable() ? error : PartitionReply.OutcomeUnknown::new));
     }
 
-    private void respond(Caller caller, Payload response, Consumer<LongFunction<PartitionReply>> onFailure) {
+    private void respond(Caller caller, Message reply, Consumer<LongFunction<PartitionReply>> onFailure) {
+        Payload response = Payload.wrap(reply.toByteArray());
         writes.afterCommit(
                 response.sizeBytes(),
                 () -> caller.respond(id -> new PartitionReply.Coordinated(id, response)),

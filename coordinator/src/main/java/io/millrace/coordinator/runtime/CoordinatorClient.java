@@ -1,5 +1,7 @@
 package io.millrace.coordinator.runtime;
 
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.capacity.Owner;
@@ -25,7 +27,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** A client that sends commands to the coordinators of one internal topic, on any broker. Thread-safe. */
-public final class CoordinatorClient<C, P> {
+public final class CoordinatorClient<C extends Message, P> {
     private static final int PARTITIONS = 8;
     private static final int REPLICATION_FACTOR = 3;
 
@@ -37,7 +39,7 @@ public final class CoordinatorClient<C, P> {
     }
 
     private final String topicName;
-    private final CoordinatorJson<C, P> messages;
+    private final Parser<P> replies;
     private final Supplier<ClusterMetadata> metadata;
     private final PartitionGateway gateway;
     private final ControllerClient controller;
@@ -46,22 +48,22 @@ public final class CoordinatorClient<C, P> {
     /** @param metadata supplies the cluster metadata, and throws if this broker has not loaded it yet */
     public CoordinatorClient(
             String topicName,
-            CoordinatorJson<C, P> messages,
+            Parser<P> replies,
             Supplier<ClusterMetadata> metadata,
             PartitionGateway gateway,
             ControllerClient controller) {
-        this(topicName, messages, metadata, gateway, controller, Owner.NONE);
+        this(topicName, replies, metadata, gateway, controller, Owner.NONE);
     }
 
     private CoordinatorClient(
             String topicName,
-            CoordinatorJson<C, P> messages,
+            Parser<P> replies,
             Supplier<ClusterMetadata> metadata,
             PartitionGateway gateway,
             ControllerClient controller,
             Owner caller) {
         this.topicName = topicName;
-        this.messages = messages;
+        this.replies = replies;
         this.metadata = metadata;
         this.gateway = gateway.as(caller);
         this.controller = controller;
@@ -70,7 +72,7 @@ public final class CoordinatorClient<C, P> {
 
     /** Returns a client that sends its commands on behalf of a principal. */
     public CoordinatorClient<C, P> as(Owner principal) {
-        return new CoordinatorClient<>(topicName, messages, metadata, gateway, controller, principal);
+        return new CoordinatorClient<>(topicName, replies, metadata, gateway, controller, principal);
     }
 
     /** Returns the internal topic, if this broker knows of it. */
@@ -132,7 +134,7 @@ public final class CoordinatorClient<C, P> {
                 .payer()
                 .principalOr(kind == CommandKind.READ ? Tenant.current().name() : "");
         PartitionRequest request = new PartitionRequest.Coordinate(
-                messages.encodeCall(command, caller, tenant),
+                CommonMessages.call(command, caller, tenant),
                 now + wait,
                 kind != CommandKind.WRITE,
                 kind != CommandKind.READ);
@@ -142,7 +144,7 @@ public final class CoordinatorClient<C, P> {
                     if (thrown != null) {
                         throw toCoordinatorError(thrown);
                     }
-                    return messages.decodeReply(((PartitionReply.Coordinated) reply).response());
+                    return CommonMessages.parse(replies, ((PartitionReply.Coordinated) reply).response());
                 });
     }
 

@@ -22,7 +22,9 @@ public record CoordinatorSettings(
         UNKNOWN_TYPE,
         MALFORMED,
         /** The payload of a scheduled message is missing or malformed. */
-        LOST_PAYLOAD
+        LOST_PAYLOAD,
+        /** The state of a key has repeatedly violated an invariant. */
+        INVARIANT
     }
 
     /**

@@ -17,7 +17,7 @@ import java.util.OptionalLong;
  * <p>Times are milliseconds on the broker's monotonic clock. Only one thread calls a state machine at a time.
  */
 public interface CoordinatorStateMachine<C, R, P> {
-    /** Handles a command that no principal has sent, such as the result of an effect. */
+    /** Handles a command that no principal has sent. */
     Decision<R, P> handle(C command, long nowMillis);
 
     /** Handles a command on behalf of a principal. */

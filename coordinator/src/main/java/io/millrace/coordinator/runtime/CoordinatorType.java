@@ -1,11 +1,13 @@
 package io.millrace.coordinator.runtime;
 
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
 import io.millrace.node.error.ApiError;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /** A kind of coordinator: its internal topic, its formats and its state machine. Thread-safe. */
-public interface CoordinatorType<C, R, P> {
+public interface CoordinatorType<C, R, P extends Message> {
     /** The state of one partition while its log is replayed. */
     interface Loader<C, R, P> {
         /** Applies a record. A truncated log may start in the middle of a key's history. */
@@ -19,7 +21,7 @@ public interface CoordinatorType<C, R, P> {
 
     RecordCodec<R> records();
 
-    CoordinatorJson<C, P> messages();
+    Parser<C> commands();
 
     Loader<C, R, P> newLoader();
 
@@ -29,22 +31,22 @@ public interface CoordinatorType<C, R, P> {
     /**
      * Makes one attempt at an effect, without blocking. The attempt must end within a limited time.
      *
-     * @return the command that reports the success to the state machine, if any; its reply is discarded
+     * @return the result for the state machine, if any
      */
-    default CompletionStage<? extends Optional<?>> perform(Effect effect) {
+    default CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
         throw new IllegalStateException("the coordinator of " + topic() + " has no effects, but got " + effect);
     }
 
     /** Like {@link #perform(Effect)}, for effects that depend on the coordinator's partition. */
-    default CompletionStage<? extends Optional<?>> perform(Effect effect, int partition) {
+    default CompletionStage<Optional<Effect.Result>> perform(Effect effect, int partition) {
         return perform(effect);
     }
 
     /**
-     * Returns the command that reports a failed attempt, if the state machine itself requests the next one. The runtime
-     * handles it after the backoff. Without a command, the runtime repeats the effect.
+     * Returns the result that reports a failed attempt, if the state machine itself requests the next one. The runtime
+     * handles it after the backoff. Without a result, the runtime repeats the effect.
      */
-    default Optional<?> failureCommand(Effect effect, Throwable cause) {
+    default Optional<Effect.Result> failureResult(Effect effect, Throwable cause) {
         return Optional.empty();
     }
 

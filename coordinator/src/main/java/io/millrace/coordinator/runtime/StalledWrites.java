@@ -1,6 +1,8 @@
 package io.millrace.coordinator.runtime;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.StalledWritesCommand;
+import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.protocol.Sha256;
@@ -27,7 +29,6 @@ import org.slf4j.LoggerFactory;
  * text from a client, so it is safe to paste into a shell.
  */
 public final class StalledWrites<R, P> {
-    public static final CoordinatorJson<Command, Reply> MESSAGES = new CoordinatorJson<>(Command.class, Reply.class);
     /** The groups are the topic and the partition of the coordinator. */
     public static final Pattern ID = Pattern.compile("(\\w+)-(\\d{1,4})-\\p{XDigit}{24}");
 
@@ -37,17 +38,6 @@ public final class StalledWrites<R, P> {
     private static final Logger LOG = LoggerFactory.getLogger(StalledWrites.class);
     private static final long REPORT_AFTER_MILLIS = 30_000;
     private static final int RECORDS_MAX = 200;
-
-    public sealed interface Command {}
-
-    /** @param topic empty for all topics */
-    public record ListStalled(String topic) implements Command {}
-
-    public record SkipStalled(String id) implements Command {}
-
-    public sealed interface Reply {}
-
-    public record Result(List<StalledRecord> records, Optional<ApiError> error) implements Reply {}
 
     private final ReplicaId replica;
     private final CoordinatorStateMachine<?, R, P> machine;
@@ -76,17 +66,24 @@ public final class StalledWrites<R, P> {
     }
 
     /** @param apply receives the change of a skip */
-    Reply handle(Command command, Consumer<StateChange<R, P>> apply) {
-        if (command instanceof SkipStalled skip) {
-            return new Result(List.of(), skip(skip.id(), apply));
+    StalledWritesReply handle(StalledWritesCommand command, Consumer<StateChange<R, P>> apply) {
+        StalledWritesReply.Builder reply = StalledWritesReply.newBuilder();
+        switch (command.getTypeCase()) {
+            case LIST_TOPIC -> list(command.getListTopic()).forEach(record -> reply.addWrites(record.toProto()));
+            case SKIP_ID ->
+                skip(command.getSkipId(), apply).map(CommonMessages::encode).ifPresent(reply::setError);
+            case TYPE_NOT_SET -> reply.setError(CommonMessages.encode(CommonMessages.UNKNOWN_COMMAND));
         }
-        String topic = ((ListStalled) command).topic();
+        return reply.build();
+    }
+
+    private List<StalledRecord> list(String topic) {
         List<EffectQueue.Failure> selected = failures.stream()
                 .filter(it -> pending(it).findFirst().isPresent())
                 .filter(it -> topic.isEmpty()
                         || it.effect().describe(0, this::topicName).topic().equals(topic))
                 .toList();
-        return new Result(records(selected.stream(), 1 + RECORDS_MAX / Math.max(1, selected.size())), Optional.empty());
+        return records(selected.stream(), 1 + RECORDS_MAX / Math.max(1, selected.size()));
     }
 
     private Optional<ApiError> skip(String id, Consumer<StateChange<R, P>> apply) {

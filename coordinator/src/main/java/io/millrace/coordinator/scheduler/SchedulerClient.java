@@ -13,7 +13,6 @@ import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
@@ -35,8 +34,7 @@ import java.util.stream.IntStream;
 
 /** The client of the cluster's schedulers. Its stages fail with an {@link ApiException}. Thread-safe. */
 public final class SchedulerClient {
-    static final CoordinatorJson<SchedulerCommand, SchedulerReply> MESSAGES =
-            new CoordinatorJson<>(SchedulerCommand.class, SchedulerReply.class);
+
     private static final long LOAD_REFRESH_MILLIS = 1_000;
 
     /** A validated message, whose payload offset is not set yet. */
@@ -60,9 +58,10 @@ public final class SchedulerClient {
             PartitionGateway gateway,
             ControllerClient controller,
             PayloadStore payloads) {
-        this.coordinators = new CoordinatorClient<>(TopicName.SCHEDULER, MESSAGES, metadata, gateway, controller);
-        this.payloadTopic =
-                new CoordinatorClient<>(TopicName.SCHEDULER_PAYLOADS, MESSAGES, metadata, gateway, controller);
+        this.coordinators =
+                new CoordinatorClient<>(TopicName.SCHEDULER, SchedulerReply.parser(), metadata, gateway, controller);
+        this.payloadTopic = new CoordinatorClient<>(
+                TopicName.SCHEDULER_PAYLOADS, SchedulerReply.parser(), metadata, gateway, controller);
         this.gateway = gateway;
         this.payloads = payloads;
     }

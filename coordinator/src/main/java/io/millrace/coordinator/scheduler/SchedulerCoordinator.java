@@ -2,12 +2,12 @@ package io.millrace.coordinator.scheduler;
 
 import static io.millrace.coordinator.scheduler.state.IndexEntries.isHalf;
 
+import com.google.protobuf.Parser;
 import io.millrace.coordinator.format.SchedulerCommand;
 import io.millrace.coordinator.format.SchedulerReply;
 import io.millrace.coordinator.format.StoredSchedulerRecord;
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
@@ -75,8 +75,8 @@ public final class SchedulerCoordinator
     }
 
     @Override
-    public CoordinatorJson<SchedulerCommand, SchedulerReply> messages() {
-        return SchedulerClient.MESSAGES;
+    public Parser<SchedulerCommand> commands() {
+        return SchedulerCommand.parser();
     }
 
     @Override
@@ -126,7 +126,7 @@ public final class SchedulerCoordinator
 
     /** The state machine repeats a write itself, because its payloads may move and its messages may be skipped. */
     @Override
-    public Optional<Effect.Result> failureCommand(Effect effect, Throwable cause) {
+    public Optional<Effect.Result> failureResult(Effect effect, Throwable cause) {
         return effect instanceof SchedulerEffect.Write write
                 ? Optional.of(SchedulerEffects.failed(write, cause))
                 : Optional.empty();

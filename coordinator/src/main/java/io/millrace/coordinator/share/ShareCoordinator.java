@@ -1,10 +1,10 @@
 package io.millrace.coordinator.share;
 
+import com.google.protobuf.Parser;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredShareRecord;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
@@ -89,8 +89,8 @@ public final class ShareCoordinator
     }
 
     @Override
-    public CoordinatorJson<ShareCommand, ShareReply> messages() {
-        return ShareCoordinatorClient.MESSAGES;
+    public Parser<ShareCommand> commands() {
+        return ShareCommand.parser();
     }
 
     @Override
@@ -135,7 +135,7 @@ public final class ShareCoordinator
     }
 
     @Override
-    public Optional<Effect.Result> failureCommand(Effect effect, Throwable cause) {
+    public Optional<Effect.Result> failureResult(Effect effect, Throwable cause) {
         return effect instanceof ShareEffect.WriteDeadLetters write
                 ? Optional.of(DeadLetterWriter.failed(write, cause))
                 : Optional.empty();

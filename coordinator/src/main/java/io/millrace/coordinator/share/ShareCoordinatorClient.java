@@ -11,7 +11,6 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
@@ -39,8 +38,7 @@ import java.util.stream.Stream;
  * with an {@code ApiException}. Deadlines are times on the gateway's clock. Thread-safe.
  */
 public final class ShareCoordinatorClient {
-    static final CoordinatorJson<ShareCommand, ShareReply> MESSAGES =
-            new CoordinatorJson<>(ShareCommand.class, ShareReply.class);
+
     /** Keeps a command and its records within one message between brokers. */
     private static final int ACTIONS_PER_COMMAND = 500;
 
@@ -49,7 +47,7 @@ public final class ShareCoordinatorClient {
 
     public ShareCoordinatorClient(
             Supplier<ClusterMetadata> metadata, PartitionGateway gateway, ControllerClient controller) {
-        this(new CoordinatorClient<>(TopicName.SHARES, MESSAGES, metadata, gateway, controller), gateway);
+        this(new CoordinatorClient<>(TopicName.SHARES, ShareReply.parser(), metadata, gateway, controller), gateway);
     }
 
     private ShareCoordinatorClient(CoordinatorClient<ShareCommand, ShareReply> coordinators, PartitionGateway gateway) {

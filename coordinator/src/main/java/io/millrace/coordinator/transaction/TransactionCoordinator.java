@@ -1,10 +1,10 @@
 package io.millrace.coordinator.transaction;
 
+import com.google.protobuf.Parser;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
@@ -79,8 +79,8 @@ public final class TransactionCoordinator
     }
 
     @Override
-    public CoordinatorJson<TransactionCommand, TransactionReply> messages() {
-        return TransactionCoordinatorClient.MESSAGES;
+    public Parser<TransactionCommand> commands() {
+        return TransactionCommand.parser();
     }
 
     @Override

@@ -9,7 +9,6 @@ import io.millrace.coordinator.format.TransactionReply.TypeCase;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
-import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.capacity.Owner;
@@ -37,8 +36,6 @@ import java.util.stream.IntStream;
  * <p>The returned stages fail with an {@link ApiException}. Deadlines are times on the gateway's clock.
  */
 public final class TransactionCoordinatorClient {
-    static final CoordinatorJson<TransactionCommand, TransactionReply> MESSAGES =
-            new CoordinatorJson<>(TransactionCommand.class, TransactionReply.class);
 
     private final CoordinatorClient<TransactionCommand, TransactionReply> coordinators;
     private final PartitionGateway gateway;
@@ -52,7 +49,8 @@ public final class TransactionCoordinatorClient {
             ControllerClient controller,
             ProducerIdManager producerIds,
             int maxTimeoutMillis) {
-        this.coordinators = new CoordinatorClient<>(TopicName.TRANSACTIONS, MESSAGES, metadata, gateway, controller);
+        this.coordinators = new CoordinatorClient<>(
+                TopicName.TRANSACTIONS, TransactionReply.parser(), metadata, gateway, controller);
         this.gateway = gateway;
         this.producerIds = producerIds;
         this.maxTimeoutMillis = maxTimeoutMillis;

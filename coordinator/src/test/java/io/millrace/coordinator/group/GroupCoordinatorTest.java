@@ -33,6 +33,7 @@ import io.millrace.coordinator.runtime.CoordinatorActor;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.node.CaughtUpView;
 import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.partition.raft.model.Payload;
@@ -130,7 +131,7 @@ class GroupCoordinatorTest {
 
     private long send(GroupCommand command, long waitMillis) {
         coordinator.tell(new PartitionCommand.Coordinate(
-                ++lastRequest, GroupCoordinator.MESSAGES.encodeCommand(command), waitMillis, client.ref()));
+                ++lastRequest, CommonMessages.call(command, Owner.NONE, ""), waitMillis, client.ref()));
         return lastRequest;
     }
 
@@ -171,7 +172,7 @@ class GroupCoordinatorTest {
     private <T> T expectResponse(long request, Class<T> type) {
         PartitionReply.Coordinated reply = client.expectMessageClass(PartitionReply.Coordinated.class);
         assertThat(reply.requestId()).isEqualTo(request);
-        return GroupFixtures.expect(GroupCoordinator.MESSAGES.decodeReply(reply.response()), type);
+        return GroupFixtures.expect(CommonMessages.parse(GroupReply.parser(), reply.response()), type);
     }
 
     private HeartbeatResponse join(String member) {

@@ -196,7 +196,7 @@ class RouteSimulationTest {
                     .isEqualTo(2L * RECORDS - expected.size());
         }
 
-        void start(Effect effect, Consumer<Object> report) {
+        void start(Effect effect, Consumer<Effect.Result> report) {
             if (effect instanceof RouteEffect.Step step) {
                 network.within(
                         30, () -> perform(step, result -> report.accept(new RouteEffect.StepEnded(step, result))));

@@ -7,20 +7,19 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import com.google.protobuf.Message;
+import com.google.protobuf.StringValue;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.StalledWritesCommand;
+import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.coordinator.runtime.KeyValueCoordinator.Attempt;
-import io.millrace.coordinator.runtime.KeyValueCoordinator.Await;
-import io.millrace.coordinator.runtime.KeyValueCoordinator.Command;
-import io.millrace.coordinator.runtime.KeyValueCoordinator.Crash;
 import io.millrace.coordinator.runtime.KeyValueCoordinator.Finish;
-import io.millrace.coordinator.runtime.KeyValueCoordinator.Get;
-import io.millrace.coordinator.runtime.KeyValueCoordinator.Put;
-import io.millrace.coordinator.runtime.KeyValueCoordinator.Start;
-import io.millrace.coordinator.runtime.KeyValueCoordinator.Value;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Verb;
 import io.millrace.node.CaughtUpView;
 import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.capacity.Owner;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -99,14 +98,14 @@ class CoordinatorActorTest {
         }
     }
 
-    private long send(Command command) {
+    private long send(Message command) {
         coordinator.tell(new PartitionCommand.Coordinate(
-                ++lastRequest, TYPE.messages().encodeCommand(command), 5_000, client.ref()));
+                ++lastRequest, CommonMessages.call(command, Owner.NONE, ""), 5_000, client.ref()));
         return lastRequest;
     }
 
     private long put(String key, String value) {
-        return send(new Put(List.of(new KeyValueCoordinator.Pair(key, value))));
+        return send(Verb.PUT.of(key, value));
     }
 
     /** Waits until the coordinator has handled all earlier messages, and checks that it sent nothing more. */
@@ -146,7 +145,7 @@ class CoordinatorActorTest {
     private void expectResponse(long request, String value) {
         PartitionReply.Coordinated reply = client.expectMessageClass(PartitionReply.Coordinated.class);
         assertThat(reply.requestId()).isEqualTo(request);
-        assertThat(TYPE.messages().decodeReply(reply.response())).isEqualTo(new Value(value));
+        assertThat(CommonMessages.parse(StringValue.parser(), reply.response())).isEqualTo(StringValue.of(value));
     }
 
     @Test
@@ -155,7 +154,7 @@ class CoordinatorActorTest {
         long a = put("a", "1");
         long b = put("b", "2");
         long c = put("c", "3");
-        long read = send(new Get("c"));
+        long read = send(Verb.GET.of("c"));
         long d = put("d", "4");
         ProduceInTerm first = expectWrite();
         ProduceInTerm second = expectWrite();
@@ -195,8 +194,8 @@ class CoordinatorActorTest {
         client.expectMessage(new PartitionReply.DiskFull(b));
         advance(100);
         serveLog();
-        expectResponse(send(new Get("a")), "1");
-        expectResponse(send(new Get("b")), "");
+        expectResponse(send(Verb.GET.of("a")), "1");
+        expectResponse(send(Verb.GET.of("b")), "");
     }
 
     /** The partition stays leader, so no other coordinator would take over. */
@@ -209,7 +208,7 @@ class CoordinatorActorTest {
         client.expectMessage(new PartitionReply.OutcomeUnknown(request));
         advance(100);
         serveLog();
-        expectResponse(send(new Get("a")), "");
+        expectResponse(send(Verb.GET.of("a")), "");
     }
 
     @Test
@@ -217,22 +216,19 @@ class CoordinatorActorTest {
         start();
         long a = put("a", "1");
         ProduceInTerm write = expectWrite();
-        expectResponse(send(new Crash()), "InternalServerError");
+        expectResponse(send(Verb.CRASH.of("a")), "InternalServerError");
         commit(write);
         expectResponse(a, "");
         advance(1_000);
         serveLog();
-        expectResponse(send(new Get("a")), "1");
+        expectResponse(send(Verb.GET.of("a")), "1");
     }
 
     @Test
     void recordsOfOneKeyStayInOneWrite() {
         start();
         String large = "x".repeat(300 << 10);
-        send(new Put(List.of(
-                new KeyValueCoordinator.Pair("a", large),
-                new KeyValueCoordinator.Pair("b", large),
-                new KeyValueCoordinator.Pair("a", large))));
+        send(Verb.PUT.of("a", large, "b", large, "a", large));
 
         assertThat(expectWrite().produce().recordCount()).isEqualTo(2);
         assertThat(expectWrite().produce().recordCount()).isEqualTo(1);
@@ -247,13 +243,13 @@ class CoordinatorActorTest {
 
         commit(write);
         expectResponse(large, "");
-        expectResponse(send(new Get("b")), "");
+        expectResponse(send(Verb.GET.of("b")), "");
     }
 
     @Test
     void deferredResponseIsSentWhenItsCompletionIsCommitted() {
         start();
-        long waiting = send(new Await("a"));
+        long waiting = send(Verb.AWAIT.of("a"));
         long put = put("a", "1");
         ProduceInTerm write = expectWrite();
         advance(60_000);
@@ -267,12 +263,12 @@ class CoordinatorActorTest {
     @Test
     void deferredRequestGetsItsFallbackWhenReplacedOverTheLimitOrExpired() {
         start();
-        long replaced = send(new Await("a"));
-        long a = send(new Await("a"));
+        long replaced = send(Verb.AWAIT.of("a"));
+        long a = send(Verb.AWAIT.of("a"));
         expectResponse(replaced, "fallback");
         advance(1);
-        long b = send(new Await("b"));
-        expectResponse(send(new Await("c")), "fallback");
+        long b = send(Verb.AWAIT.of("b"));
+        expectResponse(send(Verb.AWAIT.of("c")), "fallback");
 
         advance(4_998);
         advance(1);
@@ -285,9 +281,9 @@ class CoordinatorActorTest {
     @Test
     void deferredCommandThatTookEffectIsNotRejectedWithALaterWrite() {
         start();
-        long completed = send(new KeyValueCoordinator.PutAndAwait("a"));
+        long completed = send(Verb.PUT_AND_AWAIT.of("a"));
         commit(expectWrite());
-        long expired = send(new KeyValueCoordinator.PutAndAwait("b"));
+        long expired = send(Verb.PUT_AND_AWAIT.of("b"));
         commit(expectWrite());
         long put = put("a", "1");
         PartitionCommand.Produce write = expectWrite().produce();
@@ -306,7 +302,7 @@ class CoordinatorActorTest {
     @Test
     void deferredRequestIsRedirectedWhenTheCoordinatorStops() {
         start();
-        long waiting = send(new Await("a"));
+        long waiting = send(Verb.AWAIT.of("a"));
         expectIdle();
         KIT.stop(coordinator);
 
@@ -327,9 +323,7 @@ class CoordinatorActorTest {
         assertThat(firstChunk.produce().recordCount()).isEqualTo(2);
 
         // A new key before the checkpoint's position, a key that it has written, and one that it has not reached.
-        long request = send(new Put(List.of("a", "b", "f").stream()
-                .map(key -> new KeyValueCoordinator.Pair(key, "new"))
-                .toList()));
+        long request = send(Verb.PUT.of("a", "new", "b", "new", "f", "new"));
         ProduceInTerm change = expectWrite();
         commit(firstChunk);
         commit(change);
@@ -342,7 +336,7 @@ class CoordinatorActorTest {
         log.headMap(6L).clear();
         start();
         for (String key : List.of("a", "b", "c", "d", "e", "f", "g")) {
-            expectResponse(send(new Get(key)), "abf".contains(key) ? "new" : large);
+            expectResponse(send(Verb.GET.of(key)), "abf".contains(key) ? "new" : large);
         }
     }
 
@@ -357,9 +351,9 @@ class CoordinatorActorTest {
         append(CoordinatorLog.encode(entries, 0), entries.size());
         start();
 
-        expectResponse(send(new Get("a")), "1");
-        expectResponse(send(new Get("b")), "damaged");
-        expectResponse(send(new Get("c")), "4");
+        expectResponse(send(Verb.GET.of("a")), "1");
+        expectResponse(send(Verb.GET.of("b")), "damaged");
+        expectResponse(send(Verb.GET.of("c")), "4");
         assertThat(unreadable).containsExactly(Unreadable.UNKNOWN_TYPE, Unreadable.MALFORMED, Unreadable.MALFORMED);
     }
 
@@ -369,14 +363,14 @@ class CoordinatorActorTest {
         return attempt;
     }
 
-    private static Optional<Command> done(String key) {
-        return Optional.of(new Put(List.of(new KeyValueCoordinator.Pair(key, "done"))));
+    private static Optional<Effect.Result> done(String key) {
+        return Optional.of(new KeyValueCoordinator.Finished(key));
     }
 
     @Test
     void effectStartsAfterTheCommitAndIsRetriedUntilItsResultIsHandled() throws InterruptedException {
         start();
-        long request = send(new Start("a"));
+        long request = send(Verb.START.of("a"));
         ProduceInTerm write = expectWrite();
         expectIdle();
         assertThat(TYPE.attempts).isEmpty();
@@ -392,7 +386,7 @@ class CoordinatorActorTest {
         advance(1);
         expectAttempt("a").result().complete(done("a"));
         commit(expectWrite());
-        expectResponse(send(new Get("a")), "done");
+        expectResponse(send(Verb.GET.of("a")), "done");
         advance(100);
         expectIdle();
         assertThat(TYPE.attempts).isEmpty();
@@ -401,11 +395,11 @@ class CoordinatorActorTest {
     @Test
     void loadingRepeatsOnlyCommittedEffectsAndIgnoresEarlierAttempts() throws InterruptedException {
         start();
-        long committed = send(new Start("a"));
+        long committed = send(Verb.START.of("a"));
         commit(expectWrite());
         expectResponse(committed, "");
         Attempt stale = expectAttempt("a");
-        long rejected = send(new Start("b"));
+        long rejected = send(Verb.START.of("b"));
         PartitionCommand.Produce write = expectWrite().produce();
         write.replyTo().tell(new PartitionReply.DiskFull(write.requestId()));
         client.expectMessage(new PartitionReply.DiskFull(rejected));
@@ -418,7 +412,7 @@ class CoordinatorActorTest {
         assertThat(TYPE.attempts).isEmpty();
         repeated.result().complete(done("a"));
         commit(expectWrite());
-        expectResponse(send(new Get("a")), "done");
+        expectResponse(send(Verb.GET.of("a")), "done");
     }
 
     @Test
@@ -441,34 +435,64 @@ class CoordinatorActorTest {
     @Test
     void effectWithoutMessagesIsListedButCannotBeSkipped() throws InterruptedException {
         start();
-        long request = send(new Start("a"));
+        long request = send(Verb.START.of("a"));
         commit(expectWrite());
         expectResponse(request, "");
         Attempt attempt = expectAttempt("a");
         expectIdle();
         attempt.result().completeExceptionally(new IllegalStateException("a planted failure"));
 
-        assertThat(ask(new StalledWrites.ListStalled("other")).records()).isEmpty();
-        StalledRecord listed =
-                ask(new StalledWrites.ListStalled("topic")).records().get(0);
-        assertThat(listed.error()).contains("a planted failure");
-        assertThat(ask(new StalledWrites.SkipStalled(listed.id())).error().toString())
+        var command = StalledWritesCommand.newBuilder();
+        assertThat(ask(command.setListTopic("other")).getWritesList()).isEmpty();
+        var listed = ask(command.setListTopic("topic")).getWrites(0);
+        assertThat(listed.getError()).contains("a planted failure");
+        assertThat(CommonMessages.decode(ask(command.setSkipId(listed.getId())).getError())
+                        .toString())
                 .contains("cannot be skipped");
     }
 
-    private StalledWrites.Result ask(StalledWrites.Command command) {
-        coordinator.tell(
-                new PartitionCommand.Coordinate(0, StalledWrites.MESSAGES.encodeCommand(command), 0, client.ref()));
-        return (StalledWrites.Result) StalledWrites.MESSAGES.decodeReply(
+    private StalledWritesReply ask(StalledWritesCommand.Builder command) {
+        send(command.build());
+        return CommonMessages.parse(
+                StalledWritesReply.parser(),
                 client.expectMessageClass(PartitionReply.Coordinated.class).response());
     }
 
     @Test
-    void unknownCommandIsRejected() {
+    void malformedCommandIsRejected() {
         start();
         coordinator.tell(new PartitionCommand.Coordinate(
                 1, Payload.wrap("{\"type\":\"later\"}".getBytes(UTF_8)), 0, client.ref()));
 
         expectResponse(1, "InvalidRequest");
+    }
+
+    @Test
+    void repeatedViolationDamagesOnlyItsKeyUntilItIsRepaired() {
+        start();
+        long request = send(Verb.PUT.of("a", "1", "b", "2"));
+        commit(expectWrite());
+        expectResponse(request, "");
+
+        failAndReload(Verb.VIOLATE);
+        expectResponse(send(Verb.GET.of("a")), "1");
+
+        failAndReload(Verb.VIOLATE);
+        commit(expectWrite());
+        expectResponse(send(Verb.GET.of("a")), "damaged");
+        expectResponse(send(Verb.GET.of("b")), "2");
+        assertThat(unreadable).containsExactly(Unreadable.INVARIANT);
+
+        long repair = put("a", "3");
+        commit(expectWrite());
+        expectResponse(repair, "");
+        failAndReload(Verb.CRASH);
+        expectResponse(send(Verb.GET.of("a")), "3");
+    }
+
+    private void failAndReload(Verb verb) {
+        expectResponse(send(verb.of("a")), "InternalServerError");
+        advance(1_000);
+        serveLog();
     }
 }

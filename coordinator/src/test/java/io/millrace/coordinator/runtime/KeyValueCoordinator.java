@@ -2,10 +2,14 @@ package io.millrace.coordinator.runtime;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.protobuf.Parser;
+import com.google.protobuf.StringValue;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -18,27 +22,32 @@ import java.util.function.LongFunction;
 
 /** A minimal coordinator for tests of the runtime: a map of strings. A stored value starts with an equals sign. */
 final class KeyValueCoordinator
-        implements CoordinatorType<KeyValueCoordinator.Command, KeyValueCoordinator.Pair, KeyValueCoordinator.Reply>,
+        implements CoordinatorType<StringValue, KeyValueCoordinator.Pair, StringValue>,
                 RecordCodec<KeyValueCoordinator.Pair> {
     record Pair(String key, String value) {}
 
-    sealed interface Command {}
+    /** The first word of a command. The second is a key. */
+    enum Verb {
+        /** Takes any number of keys, each followed by its value. */
+        PUT,
+        GET,
+        /** Waits for the next value of a key. */
+        AWAIT,
+        /** Stores {@code pending}, and waits for the next value. It must not be repeated. */
+        PUT_AND_AWAIT,
+        /** Stores {@code pending}. The key has an effect, also after loading, until its value changes. */
+        START,
+        /** Clears the state, and then throws. */
+        CRASH,
+        /** Changes the key, and then detects a violated invariant. */
+        VIOLATE;
 
-    record Put(List<Pair> pairs) implements Command {}
+        StringValue of(String... words) {
+            return StringValue.of(name() + " " + String.join(" ", words));
+        }
+    }
 
-    record Get(String key) implements Command {}
-
-    /** Waits for the next value of a key. */
-    record Await(String key) implements Command {}
-
-    /** Stores {@code pending}, and waits for the next value. It must not be repeated. */
-    record PutAndAwait(String key) implements Command {}
-
-    /** Clears the state, and then throws. */
-    record Crash() implements Command {}
-
-    /** Stores {@code pending}. The key has an effect, also after loading, until its value changes. */
-    record Start(String key) implements Command {}
+    record Finished(String key) implements Effect.Result {}
 
     record Finish(String key) implements Effect {
         @Override
@@ -53,18 +62,12 @@ final class KeyValueCoordinator
     }
 
     /** An attempt at an effect, which the test completes. */
-    record Attempt(Effect effect, CompletableFuture<Optional<Command>> result) {}
-
-    sealed interface Reply {}
-
-    record Value(String value) implements Reply {}
-
-    private final CoordinatorJson<Command, Reply> messages = new CoordinatorJson<>(Command.class, Reply.class);
+    record Attempt(Effect effect, CompletableFuture<Optional<Effect.Result>> result) {}
 
     final BlockingQueue<Attempt> attempts = new LinkedBlockingQueue<>();
 
     @Override
-    public CompletionStage<Optional<Command>> perform(Effect effect) {
+    public CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
         Attempt attempt = new Attempt(effect, new CompletableFuture<>());
         attempts.add(attempt);
         return attempt.result();
@@ -81,18 +84,18 @@ final class KeyValueCoordinator
     }
 
     @Override
-    public CoordinatorJson<Command, Reply> messages() {
-        return messages;
+    public Parser<StringValue> commands() {
+        return StringValue.parser();
     }
 
     @Override
-    public Loader<Command, Pair, Reply> newLoader() {
+    public Loader<StringValue, Pair, StringValue> newLoader() {
         return new Values();
     }
 
     @Override
-    public Reply rejected(ApiError error) {
-        return new Value(error.getClass().getSimpleName());
+    public StringValue rejected(ApiError error) {
+        return StringValue.of(error.getClass().getSimpleName());
     }
 
     @Override
@@ -121,7 +124,7 @@ final class KeyValueCoordinator
     }
 
     private static final class Values
-            implements Loader<Command, Pair, Reply>, CoordinatorStateMachine<Command, Pair, Reply> {
+            implements Loader<StringValue, Pair, StringValue>, CoordinatorStateMachine<StringValue, Pair, StringValue> {
         private final TreeMap<String, String> values = new TreeMap<>();
         private boolean resumed;
 
@@ -136,42 +139,55 @@ final class KeyValueCoordinator
         }
 
         @Override
-        public Decision<Pair, Reply> handle(Command command, long nowMillis) {
-            if (command instanceof Put put) {
-                put.pairs().forEach(this::replay);
-                List<StateChange.Completion<Reply>> completions = put.pairs().stream()
-                        .map(pair -> new StateChange.Completion<Reply>(pair.key(), new Value(pair.value())))
-                        .toList();
-                return new Decision<>(new StateChange<>(put.pairs(), completions), new Value(""), Optional.empty());
-            } else if (command instanceof Start start) {
-                Pair pending = new Pair(start.key(), "pending");
-                replay(pending);
-                return new Decision<>(
-                        new StateChange<>(List.of(pending), List.of(), List.of(new Finish(start.key()))),
-                        new Value(""),
-                        Optional.empty());
-            } else if (command instanceof PutAndAwait await) {
-                Pair pending = new Pair(await.key(), "pending");
-                replay(pending);
-                return new Decision<>(
-                        new StateChange<>(List.of(pending), List.of()),
-                        new Value("fallback"),
-                        Optional.of(new Decision.Deferral(await.key(), 60_000, false)));
-            } else if (command instanceof Get get) {
-                return new Decision<>(
-                        StateChange.none(), new Value(values.getOrDefault(get.key(), "")), Optional.empty());
-            } else if (command instanceof Await await) {
-                return new Decision<>(
-                        StateChange.none(),
-                        new Value("fallback"),
-                        Optional.of(new Decision.Deferral(await.key(), 60_000)));
-            }
-            values.clear();
-            throw new IllegalStateException("a planted bug");
+        public Decision<Pair, StringValue> handle(StringValue command, long nowMillis) {
+            String[] words = command.getValue().split(" ", -1);
+            String key = words[1];
+            return switch (Verb.valueOf(words[0])) {
+                case PUT -> reply(put(Arrays.copyOfRange(words, 1, words.length)), "");
+                case GET -> reply(StateChange.none(), values.getOrDefault(key, ""));
+                case AWAIT -> defer(StateChange.none(), new Decision.Deferral(key, 60_000));
+                case PUT_AND_AWAIT -> defer(put(key, "pending"), new Decision.Deferral(key, 60_000, false));
+                case START ->
+                    reply(new StateChange<>(put(key, "pending").records(), List.of(), List.of(new Finish(key))), "");
+                case CRASH -> {
+                    values.clear();
+                    throw new IllegalStateException("a planted bug");
+                }
+                case VIOLATE -> {
+                    StateChange<Pair, StringValue> change = put(key, "wrong");
+                    InvariantViolation.check(false, key, "a planted violation");
+                    yield reply(change, "");
+                }
+            };
         }
 
         @Override
-        public StateChange<Pair, Reply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
+        public StateChange<Pair, StringValue> effectEnded(Effect.Result result, long nowMillis) {
+            return put(((Finished) result).key(), "done");
+        }
+
+        private StateChange<Pair, StringValue> put(String... words) {
+            List<Pair> pairs = new ArrayList<>();
+            List<StateChange.Completion<StringValue>> completions = new ArrayList<>();
+            for (int i = 0; i < words.length; i += 2) {
+                pairs.add(new Pair(words[i], words[i + 1]));
+                completions.add(new StateChange.Completion<>(words[i], StringValue.of(words[i + 1])));
+            }
+            pairs.forEach(this::replay);
+            return new StateChange<>(pairs, completions);
+        }
+
+        private static Decision<Pair, StringValue> reply(StateChange<Pair, StringValue> change, String value) {
+            return new Decision<>(change, StringValue.of(value), Optional.empty());
+        }
+
+        private static Decision<Pair, StringValue> defer(
+                StateChange<Pair, StringValue> change, Decision.Deferral deferral) {
+            return new Decision<>(change, StringValue.of("fallback"), Optional.of(deferral));
+        }
+
+        @Override
+        public StateChange<Pair, StringValue> metadataChanged(ClusterMetadata metadata, long nowMillis) {
             List<Effect> unfinished = values.keySet().stream()
                     .filter(key -> !resumed && "pending".equals(values.get(key)))
                     .<Effect>map(Finish::new)
@@ -186,7 +202,7 @@ final class KeyValueCoordinator
         }
 
         @Override
-        public StateChange<Pair, Reply> expire(long nowMillis) {
+        public StateChange<Pair, StringValue> expire(long nowMillis) {
             return StateChange.none();
         }
 

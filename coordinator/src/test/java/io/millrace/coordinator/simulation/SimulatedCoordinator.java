@@ -1,5 +1,6 @@
 package io.millrace.coordinator.simulation;
 
+import com.google.protobuf.Message;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * A production state machine and its record codec, on a model of the coordinator runtime. Writes commit in order after
  * a delay, and a failover loses a suffix of them. A deposed coordinator runs on for a while, but commits nothing.
  */
-public final class SimulatedCoordinator<C, R, P> {
+public final class SimulatedCoordinator<C, R, P extends Message> {
     private record Stored(String key, Bytes value) {}
 
     private record Write<R>(List<R> records, boolean isCheckpoint, Runnable afterCommit) {}
@@ -43,7 +44,7 @@ public final class SimulatedCoordinator<C, R, P> {
     private final SimulatedNetwork network;
     private final CoordinatorType<C, R, P> type;
     private final RuntimeBug<R> bug;
-    private final BiConsumer<Effect, Consumer<Object>> effects;
+    private final BiConsumer<Effect, Consumer<Effect.Result>> effects;
     private final Consumer<R> onCommitted;
     private final List<Stored> log = new ArrayList<>();
     private @Nullable Leader leader;
@@ -61,7 +62,7 @@ public final class SimulatedCoordinator<C, R, P> {
             SimulatedNetwork network,
             CoordinatorType<C, R, P> type,
             RuntimeBug<R> bug,
-            BiConsumer<Effect, Consumer<Object>> effects,
+            BiConsumer<Effect, Consumer<Effect.Result>> effects,
             Consumer<R> onCommitted) {
         this.network = network;
         this.type = type;
@@ -136,14 +137,9 @@ public final class SimulatedCoordinator<C, R, P> {
         }
     }
 
-    @SuppressWarnings("unchecked")
-    private void onResult(Leader target, Object result) {
-        if (result instanceof Effect.Result it) {
-            network.trace(isLeader(target) ? type.topic() : "deposed", it);
-            apply(target, target.machine.effectEnded(it, network.nowMillis()));
-        } else {
-            handle(target, (C) result, reply -> {});
-        }
+    private void onResult(Leader target, Effect.Result result) {
+        network.trace(isLeader(target) ? type.topic() : "deposed", result);
+        apply(target, target.machine.effectEnded(result, network.nowMillis()));
     }
 
     private void afterCommit(Leader target, boolean skipsWait, Runnable action) {

@@ -16,6 +16,7 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.net.ClientText;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -74,9 +75,15 @@ final class ProtoJson {
         // Protobuf's JSON parser has no limits of its own, so it gets only what has passed ours.
         JsonNode tree = Json.read(json, JsonNode.class);
         checkNumbers(prototype.getDescriptorForType(), tree);
+        String checked = tree.toString();
+        // Protobuf would encode an unpaired surrogate as '?', and so change a name after it has been authorized.
+        if (!StandardCharsets.UTF_8.newEncoder().canEncode(checked)) {
+            throw new ApiError.InvalidRequest("body", "contains an unpaired surrogate; send valid Unicode")
+                    .asException();
+        }
         Message.Builder builder = prototype.newBuilderForType();
         try {
-            JsonFormat.parser().merge(tree.toString(), builder);
+            JsonFormat.parser().merge(checked, builder);
             return (Q) builder.build();
         } catch (InvalidProtocolBufferException e) {
             // Strip the exception class name that the underlying JSON parser prepends.

@@ -2,10 +2,14 @@ package io.millrace.broker.listener.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status.Code;
+import io.millrace.coordinator.format.EncodedError;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.protocol.record.Compression;
@@ -13,6 +17,7 @@ import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.Rejections;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -493,6 +498,21 @@ class GrpcErrorsTest {
         assertThat(error.getMessage()).isNotBlank();
         assertThat(error.getMetadataMap().keySet()).isEqualTo(row.data());
         assertThat(error.getRetryDelayMillis() > 0).isEqualTo(row.retry());
+    }
+
+    @ParameterizedTest
+    @MethodSource("table")
+    void errorOfACoordinatorReachesTheCallerUnchanged(Row row) {
+        assertThat(CommonMessages.decode(CommonMessages.encode(row.apiError()))).isEqualTo(row.apiError());
+    }
+
+    @Test
+    void errorOfALaterVersionIsRetriable() throws IOException {
+        byte[] later = new CBORMapper().writeValueAsBytes(Map.of("type", "later"));
+        EncodedError error =
+                EncodedError.newBuilder().setCbor(ByteString.copyFrom(later)).build();
+
+        assertThat(CommonMessages.decode(error)).isInstanceOf(ApiError.CoordinatorUnavailable.class);
     }
 
     @Test

@@ -49,4 +49,12 @@ class JsonFuzzTest {
                         .setPartitions(100)
                         .build());
     }
+
+    @Test
+    void unpairedSurrogateIsRejected() {
+        Message type = CreateTopicRequest.getDefaultInstance();
+        assertThatThrownBy(() -> ProtoJson.parse(type, "{\"name\": \"a\\ud800\"}"))
+                .hasMessageContaining("surrogate");
+        assertThat(ProtoJson.parse(type, "{\"name\": \"\\ud83d\\ude00\"}")).isNotEqualTo(type);
+    }
 }

@@ -25,7 +25,7 @@ public final class GroupMessages {
     /** The field that an {@code InvalidRequest} error names if the group's members use another protocol. */
     public static final String PROTOCOL_FIELD = "group protocol";
 
-    static final ApiError UNKNOWN_COMMAND = new ApiError.InvalidRequest("request", "is unknown to the coordinator");
+    static final ApiError UNKNOWN_COMMAND = CommonMessages.UNKNOWN_COMMAND;
     static final GroupReply DONE =
             GroupReply.newBuilder().setDone(StoredMarker.getDefaultInstance()).build();
 

@@ -143,7 +143,7 @@ public final class RouteStateMachine
             case TAKE_OVER ->
                 withRoute(command, route -> takeOver(route, CommonMessages.decode(command.getTakeOver())));
             case DELETE -> withRoute(command, this::delete);
-            case TYPE_NOT_SET -> rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator"));
+            case TYPE_NOT_SET -> rejected(CommonMessages.UNKNOWN_COMMAND);
         };
     }
 

@@ -147,8 +147,7 @@ public final class SchedulerStateMachine
             case TAKE_CHECKS ->
                 respond(found(checks.take(new CheckQueue.Producers(topicId, command.getTakeChecks())), 0), nowMillis);
             case GET_LOAD -> respond(load(), nowMillis);
-            case TYPE_NOT_SET ->
-                respond(rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")), nowMillis);
+            case TYPE_NOT_SET -> respond(rejected(CommonMessages.UNKNOWN_COMMAND), nowMillis);
         };
     }
 

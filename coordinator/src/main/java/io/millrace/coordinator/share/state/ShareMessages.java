@@ -10,7 +10,7 @@ public final class ShareMessages {
     static final ShareReply DONE = reply().setDone(true).build();
 
     /** The reply to a command that only a later version knows. */
-    static final ShareReply UNKNOWN = rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator"));
+    static final ShareReply UNKNOWN = rejected(CommonMessages.UNKNOWN_COMMAND);
 
     private ShareMessages() {}
 

@@ -12,6 +12,7 @@ import io.millrace.coordinator.format.StoredTransaction.Status;
 import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
@@ -184,7 +185,7 @@ public final class TransactionStateMachine
                         TransactionReply.newBuilder().setChecked(table.statusesOf(command.getCheckParticipations()));
                 yield confirmed("orphan-check", reply.build()); // a barrier needs a key, but changes no id
             }
-            case TYPE_NOT_SET -> rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator"));
+            case TYPE_NOT_SET -> rejected(CommonMessages.UNKNOWN_COMMAND);
         };
     }
 
