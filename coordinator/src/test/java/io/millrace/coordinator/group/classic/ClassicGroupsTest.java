@@ -15,6 +15,7 @@ import io.millrace.coordinator.classic.ClassicReply;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -52,7 +53,8 @@ class ClassicGroupsTest implements ClassicOutput {
 
         assertThat(replies).hasSize(3);
         assertThat(stored.getProtocol()).isEqualTo("sticky");
-        assertThat(replies.get(first).getJoined().getMembersList()).hasSize(3);
+        assertThat(Objects.requireNonNull(replies.get(first)).getJoined().getMembersList())
+                .hasSize(3);
         assertError(join("d", "", "other"), ClassicError.INCONSISTENT_GROUP_PROTOCOL);
         assertError(join("d", "", "range"), ClassicError.GROUP_MAX_SIZE_REACHED);
     }
