@@ -52,7 +52,6 @@ public final class GroupOffsetsApi {
     private static final int COMMIT_BYTES_MAX = 3 << 20;
 
     private static final int ENTRY_OVERHEAD_BYTES = 160;
-    private static final int ESCAPED_CHARACTER_BYTES = 6;
     private static final OffsetAndMetadata NO_OFFSET = new OffsetAndMetadata(-1, "");
 
     /** A topic, named by its name or, if that is empty, by its id. */
@@ -147,14 +146,8 @@ public final class GroupOffsetsApi {
                 OffsetAndMetadata offset =
                         new OffsetAndMetadata(position.offset(), position.metadata(), position.leaderEpoch());
                 valid.put(position.partition(), GroupMessages.partitionOffset(target.key(), target.topic(), offset));
-                long escaped = position.metadata()
-                        .chars()
-                        .filter(c -> c < ' ' || c == '"' || c == '\\' || Character.isSurrogate((char) c))
-                        .count();
-                bytes += ENTRY_OVERHEAD_BYTES
-                        + target.topic().length()
-                        + metadataBytes
-                        + ESCAPED_CHARACTER_BYTES * escaped;
+
+                bytes += ENTRY_OVERHEAD_BYTES + target.topic().length() + metadataBytes;
             }
         }
         ClassicGroupApi.checkBytes("the commit", bytes, COMMIT_BYTES_MAX);
