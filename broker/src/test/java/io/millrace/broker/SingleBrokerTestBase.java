@@ -45,19 +45,19 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A base class that runs one real broker for all tests of a class, and provides clients and request builders. */
-abstract class SingleBrokerTestBase {
-    static final AtomicInteger TOPICS = new AtomicInteger();
-    static final int MIB = 1 << 20;
+public abstract class SingleBrokerTestBase {
+    public static final AtomicInteger TOPICS = new AtomicInteger();
+    public static final int MIB = 1 << 20;
 
-    static Path directory = Path.of("unset");
+    public static Path directory = Path.of("unset");
 
-    static TestBroker broker;
-    static MessageServiceGrpc.MessageServiceBlockingStub messages;
-    static ClusterServiceGrpc.ClusterServiceBlockingStub cluster;
-    static AdminServiceGrpc.AdminServiceBlockingStub admin;
+    public static TestBroker broker;
+    public static MessageServiceGrpc.MessageServiceBlockingStub messages;
+    public static ClusterServiceGrpc.ClusterServiceBlockingStub cluster;
+    public static AdminServiceGrpc.AdminServiceBlockingStub admin;
 
     @BeforeAll
-    static void start(@TempDir Path temporary) throws Exception {
+    protected static void start(@TempDir Path temporary) throws Exception {
         directory = temporary;
         broker = TestBroker.start(directory, Map.of());
         messages = MessageServiceGrpc.newBlockingStub(broker.channel());
@@ -66,19 +66,19 @@ abstract class SingleBrokerTestBase {
     }
 
     @AfterAll
-    static void stop() {
+    protected static void stop() {
         broker.close();
     }
 
-    record GrpcError(Status.Code code, ErrorReason reason, Map<String, String> data, boolean retry) {}
+    public record GrpcError(Status.Code code, ErrorReason reason, Map<String, String> data, boolean retry) {}
 
-    static GrpcError failure(ThrowingCallable call) {
+    public static GrpcError failure(ThrowingCallable call) {
         StatusRuntimeException thrown = catchThrowableOfType(StatusRuntimeException.class, call);
         assertThat(thrown).isNotNull();
         return errorOf(thrown);
     }
 
-    static GrpcError errorOf(StatusRuntimeException thrown) {
+    public static GrpcError errorOf(StatusRuntimeException thrown) {
         com.google.rpc.Status status = Objects.requireNonNull(StatusProto.fromThrowable(thrown), thrown.toString());
         assertThat(status.getCode()).isEqualTo(thrown.getStatus().getCode().value());
         try {
@@ -93,13 +93,13 @@ abstract class SingleBrokerTestBase {
         }
     }
 
-    static byte[] rawCall(String method, byte[] request) {
+    public static byte[] rawCall(String method, byte[] request) {
         return ClientCalls.blockingUnaryCall(
                 broker.channel(), rawMethod(method, MethodDescriptor.MethodType.UNARY), CallOptions.DEFAULT, request);
     }
 
     /** Sends a message without half-closing the call, and returns the status that the call ends with. */
-    static StatusRuntimeException rawCallLeftOpen(String method, byte[] request) {
+    public static StatusRuntimeException rawCallLeftOpen(String method, byte[] request) {
         CompletableFuture<StatusRuntimeException> end = new CompletableFuture<>();
         // Only in a streaming call does gRPC send the message before the half-close.
         ClientCall<byte[], byte[]> call = broker.channel()
@@ -139,13 +139,13 @@ abstract class SingleBrokerTestBase {
                 .build();
     }
 
-    static String newTopic(int partitions) {
+    public static String newTopic(int partitions) {
         String name = "topic-" + TOPICS.incrementAndGet();
         create(name, partitions, 1);
         return name;
     }
 
-    static String newTopicWith(Map<String, String> settings) {
+    public static String newTopicWith(Map<String, String> settings) {
         String name = "topic-" + TOPICS.incrementAndGet();
         var created = admin.createTopic(CreateTopicRequest.newBuilder()
                 .setName(name)
@@ -157,7 +157,7 @@ abstract class SingleBrokerTestBase {
         return name;
     }
 
-    static void create(String name, int partitions, int replicationFactor) {
+    public static void create(String name, int partitions, int replicationFactor) {
         Topic created = admin.createTopic(CreateTopicRequest.newBuilder()
                         .setName(name)
                         .setPartitions(partitions)
@@ -167,17 +167,17 @@ abstract class SingleBrokerTestBase {
         assertThat(created.getPartitionsList()).hasSize(partitions).allMatch(partition -> partition.hasLeader());
     }
 
-    static Topic topicNamed(String name) {
+    public static Topic topicNamed(String name) {
         return cluster.getMetadata(
                         GetMetadataRequest.newBuilder().addTopics(name).build())
                 .getTopics(0);
     }
 
-    static FetchRequest.Builder fetch(String topic, int partition, long offset) {
+    public static FetchRequest.Builder fetch(String topic, int partition, long offset) {
         return FetchRequest.newBuilder().setTopic(topic).setPartition(partition).setOffset(offset);
     }
 
-    static ProduceRequest records(String topic, int partition, Record... records) {
+    public static ProduceRequest records(String topic, int partition, Record... records) {
         return ProduceRequest.newBuilder()
                 .setTopic(topic)
                 .setPartition(partition)
@@ -185,14 +185,14 @@ abstract class SingleBrokerTestBase {
                 .build();
     }
 
-    static ProduceRequest withoutPartition(String topic, Record record) {
+    public static ProduceRequest withoutPartition(String topic, Record record) {
         return ProduceRequest.newBuilder()
                 .setTopic(topic)
                 .setRecords(Records.newBuilder().addRecords(record))
                 .build();
     }
 
-    static ProduceRequest batches(String topic, Bytes... batches) {
+    public static ProduceRequest batches(String topic, Bytes... batches) {
         ByteString all = Stream.of(batches)
                 .map(batch -> ByteString.copyFrom(batch.toByteArray()))
                 .reduce(ByteString.EMPTY, ByteString::concat);
@@ -203,11 +203,11 @@ abstract class SingleBrokerTestBase {
                 .build();
     }
 
-    static Bytes batch(String... values) {
+    public static Bytes batch(String... values) {
         return batch(Compression.NONE, values);
     }
 
-    static Bytes batch(Compression compression, String... values) {
+    public static Bytes batch(Compression compression, String... values) {
         RecordBatchBuilder builder = new RecordBatchBuilder(64 * MIB);
         for (String value : values) {
             assertThat(builder.tryAppend(42, null, Bytes.utf8(value), List.of()))
@@ -216,18 +216,18 @@ abstract class SingleBrokerTestBase {
         return builder.build(compression);
     }
 
-    static Bytes concat(Bytes first, Bytes second) {
+    public static Bytes concat(Bytes first, Bytes second) {
         byte[] both = new byte[first.size() + second.size()];
         first.copyTo(both, 0);
         second.copyTo(both, first.size());
         return Bytes.wrap(both);
     }
 
-    static Record value(String value) {
+    public static Record value(String value) {
         return Record.newBuilder().setValue(utf8(value)).build();
     }
 
-    static ByteString utf8(String text) {
+    public static ByteString utf8(String text) {
         return ByteString.copyFromUtf8(text);
     }
 }

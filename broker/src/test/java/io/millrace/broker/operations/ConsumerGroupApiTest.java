@@ -1,8 +1,9 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
+import io.millrace.broker.SingleBrokerTestBase;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.CommittedOffset;

@@ -1,4 +1,4 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -14,6 +14,7 @@ import grpc.reflection.v1alpha.reflection.ServerReflectionResponse;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.millrace.broker.SingleBrokerTestBase;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import java.util.ArrayList;

@@ -1,9 +1,10 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static io.millrace.protocol.Idempotence.RETAINED_BATCHES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
+import io.millrace.broker.SingleBrokerTestBase;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.v1.ErrorReason;

@@ -1,4 +1,4 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,6 +7,9 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.millrace.broker.Broker;
+import io.millrace.broker.SingleBrokerTestBase;
+import io.millrace.broker.TestBroker;
 import io.millrace.node.storage.StartupException;
 import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.Bytes;

@@ -1,4 +1,4 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,6 +6,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import io.millrace.broker.SingleBrokerTestBase;
 import io.millrace.protocol.v1.CommitResult;
 import io.millrace.protocol.v1.ConsumeAssignment;
 import io.millrace.protocol.v1.ConsumeCommit;

@@ -1,7 +1,8 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.SingleBrokerTestBase;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.Compression;

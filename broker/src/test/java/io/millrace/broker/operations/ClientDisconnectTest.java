@@ -1,10 +1,12 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
+import io.millrace.broker.SingleBrokerTestBase;
+import io.millrace.broker.TestBroker;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.v1.AdminServiceGrpc;

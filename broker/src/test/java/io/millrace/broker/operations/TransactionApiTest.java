@@ -1,4 +1,4 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static io.millrace.protocol.v1.ErrorReason.INVALID_REQUEST;
 import static io.millrace.protocol.v1.ErrorReason.INVALID_TRANSACTION_STATE;
@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Context;
 import io.grpc.stub.StreamObserver;
+import io.millrace.broker.SingleBrokerTestBase;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.TransactionMarker;
@@ -55,7 +56,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Tests transactions over gRPC, as a client without a library uses them. {@link AuthorizationTest} covers the ACLs. */
+/** Tests transactions over gRPC, as a client without a library uses them. {@code AuthorizationTest} covers the ACLs. */
 @Tag("slow")
 @Timeout(120)
 class TransactionApiTest extends SingleBrokerTestBase {

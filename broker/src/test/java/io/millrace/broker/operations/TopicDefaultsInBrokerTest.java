@@ -1,4 +1,4 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static io.millrace.broker.SingleBrokerTestBase.batch;
 import static io.millrace.broker.SingleBrokerTestBase.batches;
@@ -7,6 +7,7 @@ import static io.millrace.broker.SingleBrokerTestBase.records;
 import static io.millrace.broker.SingleBrokerTestBase.value;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.TestBroker;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.Compression;

@@ -1,4 +1,4 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static io.millrace.broker.SingleBrokerTestBase.failure;
 import static io.millrace.broker.SingleBrokerTestBase.utf8;
@@ -6,6 +6,8 @@ import static io.millrace.broker.SingleBrokerTestBase.value;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.SingleBrokerTestBase;
+import io.millrace.broker.TestBroker;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;

@@ -1,4 +1,4 @@
-package io.millrace.broker;
+package io.millrace.broker.operations;
 
 import static io.millrace.broker.SingleBrokerTestBase.fetch;
 import static io.millrace.broker.SingleBrokerTestBase.records;
@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.grpc.Context;
 import io.grpc.stub.StreamObserver;
+import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.ConsumeCommit;
