@@ -114,7 +114,7 @@ public final class BrokerGauges {
         gauge(
                 "millrace.peer.connections",
                 "Brokers to which this broker has a direct replication connection. Replication to the "
-                        + "others uses Akka remoting, which is slower.",
+                        + "others is relayed by a third broker.",
                 sources.peerConnections()::count);
         FunctionCounter.builder(
                         "millrace.raft.messages.dropped", sources.peerConnections(), PeerConnections::framesDropped)
