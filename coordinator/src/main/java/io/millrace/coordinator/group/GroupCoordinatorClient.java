@@ -2,6 +2,7 @@ package io.millrace.coordinator.group;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.classic.ClassicReply;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredMarker;
@@ -212,7 +213,8 @@ public final class GroupCoordinatorClient {
     private static GroupReply accepted(GroupReply reply) {
         if (reply.hasRejected()) {
             throw CommonMessages.decode(reply.getRejected()).asException();
-        } else if (reply.getTypeCase() == GroupReply.TypeCase.TYPE_NOT_SET) {
+        } else if (reply.getTypeCase() == GroupReply.TypeCase.TYPE_NOT_SET
+                || (reply.hasClassic() && reply.getClassic().getTypeCase() == ClassicReply.TypeCase.TYPE_NOT_SET)) {
             // The getters would return empty messages, and a consumer would take those for "no offsets".
             throw new IllegalArgumentException("cannot decode a GroupReply");
         }

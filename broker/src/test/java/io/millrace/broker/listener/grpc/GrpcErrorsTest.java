@@ -506,6 +506,14 @@ class GrpcErrorsTest {
         assertThat(CommonMessages.decode(CommonMessages.encode(row.apiError()))).isEqualTo(row.apiError());
     }
 
+    /** An exception here would make the coordinator load its log again. */
+    @Test
+    void nameThatIsTruncatedInsideASurrogatePairCanBeEncoded() {
+        ApiError error = new ApiError.NotAuthorized("READ", "GROUP", "\ud83d\ude00".repeat(200));
+
+        assertThat(CommonMessages.decode(CommonMessages.encode(error))).isInstanceOf(ApiError.NotAuthorized.class);
+    }
+
     @Test
     void errorOfALaterVersionIsRetriable() throws IOException {
         byte[] later = new CBORMapper().writeValueAsBytes(Map.of("type", "later"));

@@ -194,8 +194,8 @@ public final class GroupStateMachine
                 };
         return table.group(group)
                 .filter(known -> needsIntactGroup && known.isDamaged())
-                .map(damaged -> new ApiError.CoordinatorUnavailable("a stored record of group '" + group
-                        + "' is malformed; check the group's offsets, delete the group, and set the offsets again"));
+                .map(damaged -> new ApiError.CoordinatorUnavailable("the stored state of group '" + group
+                        + "' is damaged; check the group's offsets, delete the group, and set the offsets again"));
     }
 
     private GroupReply reply(GroupCommand command, DecisionBuilder decision) {
