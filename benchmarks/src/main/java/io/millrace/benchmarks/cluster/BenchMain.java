@@ -54,6 +54,9 @@ import picocli.CommandLine.Parameters;
             "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers),"
                     + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;"
                     + " not for NATS).",
+            "Scenarios of 'keyed', with Kafka's client at its default settings: keyed-100p, keyed-1000p (throughput),"
+                    + " keyed-delivery (end-to-end latency at 2,000 records/s over 100 partitions), mostly-idle"
+                    + " (a consumer of 1,000 partitions, one of which gets 100 records/s).",
             "Scenario of 'queues': 16 consumers share a backlog in 8 partitions, and acknowledge each message.",
             "Scenario of 'transactions': 8 producers commit 10 records over 3 partitions at a time, with Kafka's"
                     + " client (millrace-kafka, kafka and kafka-flushed).",
@@ -84,7 +87,7 @@ public final class BenchMain implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "WORK",
             defaultValue = "writes",
-            description = "'writes', 'reads', 'queues' or 'transactions'. Default: writes.")
+            description = "'writes', 'reads', 'keyed', 'queues' or 'transactions'. Default: writes.")
     private Scenario.Workload work = Scenario.Workload.WRITES;
 
     @Option(
@@ -340,6 +343,8 @@ public final class BenchMain implements Callable<Integer> {
                 Scenario.KIB_12P,
                 Scenario.SMALL_12P,
                 Scenario.LATENCY,
+                Scenario.KEYED_100P,
+                Scenario.KEYED_DELIVERY,
                 Scenario.READ_12P,
                 Scenario.DELIVERY,
                 Scenario.QUEUES,

@@ -36,6 +36,9 @@ final class Driver {
                 case THROUGHPUT -> throughput(task);
                 case LATENCY -> latency(task);
                 case BATCH -> batch(task);
+                case KEYED -> new KeyedScenarios((KafkaLoadClient) client, task).throughput();
+                case KEYED_DELIVERY -> new KeyedScenarios((KafkaLoadClient) client, task).delivery();
+                case MOSTLY_IDLE -> new KeyedScenarios((KafkaLoadClient) client, task).mostlyIdle();
                 case READ -> reads.read();
                 case FAN_OUT -> reads.fanOut();
                 case DELIVERY -> reads.delivery();

@@ -1,9 +1,11 @@
 package io.millrace.benchmarks.cluster;
 
 import io.millrace.cli.load.LoadGenerator;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Future;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.CommonClientConfigs;
@@ -60,9 +62,12 @@ final class KafkaLoadClient implements LoadClient {
      */
     private void awaitLeaders(String topic, int partitions) throws Exception {
         try (KafkaProducer<byte[], byte[]> producer = producer(0, Map.of())) {
+            List<Future<?>> sends = new ArrayList<>();
             for (int partition = 0; partition < partitions; partition++) {
-                producer.send(new ProducerRecord<>(topic, partition, null, new byte[0]))
-                        .get();
+                sends.add(producer.send(new ProducerRecord<>(topic, partition, null, new byte[0])));
+            }
+            for (Future<?> send : sends) {
+                send.get();
             }
         }
     }
@@ -70,6 +75,11 @@ final class KafkaLoadClient implements LoadClient {
     @Override
     public void deleteTopic(String topic) throws Exception {
         admin.deleteTopics(List.of(topic)).all().get();
+    }
+
+    /** Returns the only setting that a client needs. */
+    Map<String, Object> defaultSettings() {
+        return Map.of(CommonClientConfigs.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
     }
 
     KafkaProducer<byte[], byte[]> transactionalProducer(String transactionalId) {

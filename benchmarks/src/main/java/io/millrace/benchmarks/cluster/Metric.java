@@ -7,6 +7,10 @@ enum Metric {
     RECORDS_PER_SECOND("acknowledged records/s", true, 0),
     SERVER_CPU("server CPU s per million records", false, 1),
     CLIENT_CPU("client CPU s per million records", false, 1),
+    SERVER_CORES("server CPU, cores", false, 2),
+    RECORDS_PER_BATCH("records per batch", true, 1),
+    DISK_BYTES("bytes written to disk per record", false, 0),
+    WRITE_CALLS("server write calls per record", false, 2),
     SERVER_RSS("RSS of the three servers, MiB", false, 0),
     /**
      * A broker's memory does not grow with the data it receives, so this value falls with longer runs. Only its ratios

@@ -15,6 +15,10 @@ enum Scenario {
     KIB_300P("1KiB-300p", Kind.THROUGHPUT, 1_024, 300),
     SMALL_1P("100B-1p", Kind.THROUGHPUT, 100, 1),
     SMALL_12P("100B-12p", Kind.THROUGHPUT, 100, 12),
+    KEYED_DELIVERY("keyed-delivery", Kind.KEYED_DELIVERY, 1_024, 100),
+    MOSTLY_IDLE("mostly-idle", Kind.MOSTLY_IDLE, 1_024, 1_000),
+    KEYED_100P("keyed-100p", Kind.KEYED, 1_024, 100),
+    KEYED_1000P("keyed-1000p", Kind.KEYED, 1_024, 1_000),
     READ_1P("read-1p", Kind.READ, 1_024, 1),
     READ_12P("read-12p", Kind.READ, 1_024, 12),
     FAN_OUT("fan-out", Kind.FAN_OUT, 1_024, 1),
@@ -27,6 +31,7 @@ enum Scenario {
     enum Workload {
         WRITES,
         READS,
+        KEYED,
         QUEUES,
         TRANSACTIONS;
 
@@ -46,8 +51,9 @@ enum Scenario {
                         SystemUnderTest.NATS);
             }
             return Stream.of(SystemUnderTest.values())
-                    .filter(system ->
-                            this == TRANSACTIONS ? system.usesKafkaClient() : this == WRITES || system.isDefault())
+                    .filter(system -> this == TRANSACTIONS || this == KEYED
+                            ? system.usesKafkaClient()
+                            : this == WRITES || system.isDefault())
                     .toList();
         }
     }
@@ -60,6 +66,12 @@ enum Scenario {
         LATENCY(Workload.WRITES),
         /** 10, 100 and 1,000 records, sent once one at a time and once as a batch. */
         BATCH(Workload.WRITES),
+        /** Maximum throughput with {@value KeyedScenarios#KEYS} keys. */
+        KEYED(Workload.KEYED),
+        /** {@value KeyedScenarios#DELIVERY_PER_SECOND} keyed records per second, with a consumer waiting for them. */
+        KEYED_DELIVERY(Workload.KEYED),
+        /** A consumer of all partitions, one of which gets {@value KeyedScenarios#IDLE_PER_SECOND} records per second. */
+        MOSTLY_IDLE(Workload.KEYED),
         /**
          * One consumer without a group reads a whole topic, once from the servers' page cache ("warm") and once after
          * the cache was dropped ("cold").
@@ -95,7 +107,7 @@ enum Scenario {
                 // These two differ only in a setting of the topic, which does not apply to acknowledgements.
                 return system != SystemUnderTest.KAFKA_FLUSHED && system != SystemUnderTest.MILLRACE_UNFLUSHED;
             }
-            if (this == TRANSACTIONS) {
+            if (this == TRANSACTIONS || work == Workload.KEYED) {
                 return system.usesKafkaClient();
             }
             return this != REBALANCE || (system != SystemUnderTest.NATS && system != SystemUnderTest.NATS_FLUSHED);
@@ -114,6 +126,20 @@ enum Scenario {
                             Metric.CLIENT_CPU,
                             Metric.SERVER_RSS,
                             Metric.SERVER_RSS_PER_RECORDS);
+                case KEYED ->
+                    List.of(
+                            Metric.RECORDS_PER_SECOND,
+                            Metric.SERVER_CPU,
+                            Metric.RECORDS_PER_BATCH,
+                            Metric.DISK_BYTES,
+                            Metric.WRITE_CALLS);
+                case KEYED_DELIVERY, MOSTLY_IDLE ->
+                    List.of(
+                            Metric.END_TO_END_P50,
+                            Metric.SERVER_CORES,
+                            Metric.END_TO_END_P99,
+                            Metric.DISK_BYTES,
+                            Metric.WRITE_CALLS);
                 case LATENCY -> List.of(Metric.P50, Metric.P99, Metric.P999, Metric.SERVER_CPU);
                 case READ ->
                     List.of(

@@ -12,9 +12,11 @@ import java.util.List;
  * @param cpuSeconds the user and kernel CPU time since they started
  * @param rssBytes the current resident memory; shared pages count once for each process
  * @param readBytes the bytes read from disk since they started
+ * @param writtenBytes the bytes of the file pages that they have modified; a page counts again after each flush
+ * @param writeCalls the system calls that wrote to files or sockets
  */
-public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
-    public static final ProcessUsage NONE = new ProcessUsage(0, 0, 0);
+public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes, long writtenBytes, long writeCalls) {
+    public static final ProcessUsage NONE = new ProcessUsage(0, 0, 0, 0, 0);
 
     /** USER_HZ, which is 100 on all current Linux systems (proc(5)). */
     private static final double TICKS_PER_SECOND = 100;
@@ -23,7 +25,6 @@ public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
     private static final int STIME = 15;
     private static final int RSS_PAGES = 24;
     private static final int PAGE_BYTES = 4_096;
-    private static final String READ_BYTES = "read_bytes:";
 
     /** Returns the total usage of the processes. Fails if one of them has exited. */
     public static ProcessUsage of(List<Long> pids) {
@@ -34,7 +35,11 @@ public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
                         Files.readString(Path.of("/proc/" + pid + "/stat")),
                         Files.readString(Path.of("/proc/" + pid + "/io")));
                 sum = new ProcessUsage(
-                        sum.cpuSeconds + one.cpuSeconds, sum.rssBytes + one.rssBytes, sum.readBytes + one.readBytes);
+                        sum.cpuSeconds + one.cpuSeconds,
+                        sum.rssBytes + one.rssBytes,
+                        sum.readBytes + one.readBytes,
+                        sum.writtenBytes + one.writtenBytes,
+                        sum.writeCalls + one.writeCalls);
             } catch (IOException e) {
                 throw new UncheckedIOException("process " + pid + " has exited", e);
             }
@@ -53,12 +58,19 @@ public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).trim().split(" ", -1);
         int skipped = 3; // fields are numbered from 1, and the array starts at the third
         double ticks = Double.parseDouble(fields[UTIME - skipped]) + Double.parseDouble(fields[STIME - skipped]);
-        long read = io.lines()
-                .filter(line -> line.startsWith(READ_BYTES))
-                .mapToLong(line ->
-                        Long.parseLong(line.substring(READ_BYTES.length()).trim()))
-                .sum();
+
         return new ProcessUsage(
-                ticks / TICKS_PER_SECOND, Long.parseLong(fields[RSS_PAGES - skipped]) * PAGE_BYTES, read);
+                ticks / TICKS_PER_SECOND,
+                Long.parseLong(fields[RSS_PAGES - skipped]) * PAGE_BYTES,
+                counter(io, "read_bytes:"),
+                counter(io, "write_bytes:"),
+                counter(io, "syscw:"));
+    }
+
+    private static long counter(String io, String name) {
+        return io.lines()
+                .filter(line -> line.startsWith(name))
+                .mapToLong(line -> Long.parseLong(line.substring(name.length()).trim()))
+                .sum();
     }
 }
