@@ -45,6 +45,8 @@ class ControllerSingletonTest {
                     akka.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
                     akka.cluster.roles = ["broker-1"]
                     akka.cluster.jmx.enabled = off
+                    # The shutdown may ask a singleton manager that is just stopping, and then waits for this time.
+                    akka.coordinated-shutdown.phases.cluster-exiting.timeout = 1 s
                     """)
             .withFallback(ConfigFactory.load("application-test"));
     private static final ActorTestKit KIT = ActorTestKit.create("millrace", CONFIG);
