@@ -51,7 +51,7 @@ enum Scenario {
                         SystemUnderTest.NATS);
             }
             return Stream.of(SystemUnderTest.values())
-                    .filter(system -> this == TRANSACTIONS || this == KEYED
+                    .filter(system -> (this == TRANSACTIONS || this == KEYED)
                             ? system.usesKafkaClient()
                             : this == WRITES || system.isDefault())
                     .toList();
