@@ -8,12 +8,17 @@ import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordLimits;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -21,14 +26,19 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One fetch of {@link LeaderReadApi}. It reads the partitions in request order until the size limit is reached, and
- * only the first batch of the response may exceed a limit (KIP-74). Clients rotate the order for fairness.
+ * One fetch of {@link LeaderReadApi}. It reads the partitions in the session's order until the size limit is reached,
+ * and only the first batch of the response may exceed a limit (KIP-74).
+ *
+ * <p>It uses the {@link PublishedOffsets} of leaders to skip idle partitions, to wait for them, and to read cached
+ * records. None of that costs an actor message. All other reads go to their replicas.
  */
 final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     /** The approximate heap size of one partition in a request or a response, without its records. */
@@ -40,13 +50,17 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     /** The broker's side of a fetch. */
     record Backend(OptionalInt broker, int partitionBytesMax, ExceptionMapper errors, Executor executor) {}
 
-    /** The partitions in request order, and how each one without an error is served. */
-    record Partitions(
-            List<MultiPartitionFetch.FetchSpec> specs, Map<PartitionKey, ReplicaSelector.Selection> selections) {}
+    /** The partitions, and a function that sets the routes of some and returns the errors of the rest. */
+    record Partitions(FetchSession session, Function<List<CachedPartition>, Map<CachedPartition, ApiError>> router) {}
 
     private final Backend backend;
-    private final List<MultiPartitionFetch.FetchSpec> specs;
-    private final Map<PartitionKey, ReplicaSelector.Selection> selections;
+    private final FetchSession session;
+    private final Function<List<CachedPartition>, Map<CachedPartition, ApiError>> router;
+    /** The routes of the partitions that are read. Callbacks use them without the session's lock. */
+    private final Map<PartitionKey, CachedPartition.Route> routes = new ConcurrentHashMap<>();
+
+    private final long startNanos = System.nanoTime();
+    private final Executor executor;
     private final ReadMode mode;
     private final ReadContext context;
     private final ResponseMemoryPool.Reservation reservation;
@@ -62,8 +76,9 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             long waitUntilMillis,
             long deadlineMillis) {
         this.backend = backend;
-        this.specs = partitions.specs();
-        this.selections = partitions.selections();
+        this.session = partitions.session();
+        this.router = partitions.router();
+        this.executor = Tenant.current().on(backend.executor());
         this.mode = mode;
         this.context = context;
         this.reservation = reservation;
@@ -73,30 +88,125 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
 
     @Override
     public CompletionStage<LeaderReadApi.Fetched> read(ReadLimits limits) {
-        long wanted = specs.stream()
-                .mapToLong(spec -> Math.min(spec.maxBytes(), backend.partitionBytesMax()))
-                .sum();
-        int budget = reservation.reserve((int) Math.min(limits.maxBytes(), wanted));
-        MultiPartitionFetch fetch = new MultiPartitionFetch(
-                specs,
-                Math.min(limits.minBytes(), budget),
-                limits.waitMillis() > 0,
-                new PartitionReader(budget),
-                backend.errors()::toApiError);
-        // The router's thread serves many requests, so the listener must not encode the response on it.
-        return fetch.start().thenApplyAsync(outcomes -> response(outcomes, budget), backend.executor());
+        long wanted = 0;
+        synchronized (session) {
+            for (CachedPartition partition : session.partitions()) {
+                partition.isRead = false;
+                wanted += Math.max(1, Math.min(partition.maxBytes, backend.partitionBytesMax()));
+            }
+        }
+        Attempt attempt = new Attempt(limits, reservation.reserve((int) Math.min(limits.maxBytes(), wanted)));
+        attempt.advance();
+        return attempt.result;
     }
 
-    /** The sender of one attempt. {@link MultiPartitionFetch} calls it under its lock. */
-    private final class PartitionReader implements MultiPartitionFetch.Sender {
+    /** One attempt. {@link MultiPartitionFetch} calls it under its own lock. Those calls must not lock the session. */
+    private final class Attempt implements MultiPartitionFetch.Sender {
         private final int budget;
         private final ReadWindow window;
+        private final MultiPartitionFetch reads;
         private final AtomicInteger bytesRead = new AtomicInteger();
-        private boolean waiting;
+        private final CompletableFuture<Boolean> expired = new CompletableFuture<>();
+        private final CompletableFuture<LeaderReadApi.Fetched> result = new CompletableFuture<>();
+        private volatile boolean waiting;
 
-        PartitionReader(int budget) {
+        /** The index of each partition in {@link #reads}. Guarded by the session, like {@link #finished}. */
+        private final Map<CachedPartition, Integer> indexes = new HashMap<>();
+
+        private boolean finished;
+
+        Attempt(ReadLimits limits, int budget) {
             this.budget = budget;
             this.window = new ReadWindow(budget);
+            this.reads = new MultiPartitionFetch(
+                    List.of(),
+                    Math.min(limits.minBytes(), budget),
+                    limits.waitMillis() > 0,
+                    this,
+                    backend.errors()::toApiError);
+            var unused = reads.result().thenRun(this::onProgress);
+        }
+
+        /** Reads the partitions that are no longer idle, and then either responds or waits. */
+        void advance() {
+            Runnable completion;
+            synchronized (session) {
+                try {
+                    if (finished || !poll()) {
+                        return;
+                    }
+                    LeaderReadApi.Fetched response = response(reads.result().join(), indexes, budget);
+                    completion = () -> result.complete(response);
+                } catch (RuntimeException | OutOfMemoryError e) {
+                    reads.add(List.of(), true); // cancels the waits at replicas
+                    completion = () -> result.completeExceptionally(e);
+                }
+                finished = true; // The session may belong to the next fetch from now on.
+                session.stopWaiting();
+            }
+            expired.complete(false);
+            completion.run();
+        }
+
+        /** Returns whether the reads are complete. If not, {@link #advance} will be called again. */
+        private boolean poll() {
+            if (!reads.result().isDone()) {
+                readChanged();
+            }
+            boolean isDone = reads.result().isDone();
+            if (!isDone && waiting) {
+                session.watch(this::advanceLater);
+            }
+            return isDone;
+        }
+
+        private void readChanged() {
+            List<CachedPartition> changed = new ArrayList<>();
+            for (CachedPartition partition : session.partitions()) {
+                if (!partition.isRead && !partition.checkIdle(mode)) {
+                    changed.add(partition);
+                }
+            }
+            Map<CachedPartition, ApiError> errors = changed.isEmpty() ? Map.of() : router.apply(changed);
+            List<MultiPartitionFetch.FetchSpec> specs = new ArrayList<>();
+            boolean redirects = false;
+            for (CachedPartition partition : changed) {
+                if (!partition.checkIdle(mode)) {
+                    ApiError error = errors.get(partition);
+                    partition.isRead = true;
+                    indexes.put(partition, indexes.size());
+                    specs.add(spec(partition, error));
+                    redirects |= error == null
+                            && partition.route().selection().preferred().isPresent();
+                }
+            }
+            reads.add(specs, redirects || expired.isDone());
+        }
+
+        /** The threads of routers and replicas serve many requests, so the listener must not encode a response there. */
+        private void advanceLater() {
+            executor.execute(this::advance);
+        }
+
+        private void onProgress() {
+            if (!Thread.holdsLock(session)) { // Otherwise the caller is advance(), which sees the progress itself.
+                advanceLater();
+            }
+        }
+
+        @Override
+        public void onWait() {
+            if (!waiting) { // a waiting fetch holds memory only for the records that it already has
+                waiting = true;
+                reservation.shrink(Math.max(0, budget - bytesRead.get()));
+                var unused = expired.thenAccept(isDue -> {
+                    if (isDue) {
+                        advanceLater();
+                    }
+                });
+                context.startTimer(expired, waitUntilMillis);
+                onProgress();
+            }
         }
 
         @Override
@@ -111,10 +221,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                                 this::count),
                         () -> {});
             }
-            if (!waiting) { // a waiting fetch holds memory only for the records that it already has
-                waiting = true;
-                reservation.shrink(Math.max(0, budget - bytesRead.get()));
-            }
+
             PartitionCall call =
                     call(target, new PartitionRequest.Fetch(offset, limit, minBytes, waitUntilMillis, mode(target)));
             return new MultiPartitionFetch.PendingFetch(
@@ -137,20 +244,35 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         }
     }
 
+    private MultiPartitionFetch.FetchSpec spec(CachedPartition partition, @Nullable ApiError error) {
+        PartitionTarget target = null;
+        if (error == null) {
+            target = partition.route().selection().target();
+            routes.put(target.key(), partition.route());
+        }
+        int bytesMax = Math.max(backend.partitionBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
+        int maxBytes = Math.max(1, Math.min(partition.maxBytes, bytesMax));
+        return new MultiPartitionFetch.FetchSpec(
+                partition.source.topic(), partition.key.partition(), partition.offset, maxBytes, target, error);
+    }
+
     /** Ends an overloaded wait without an error. An error would make the client fetch again at once. */
     private CompletionStage<PartitionReply> afterFailedWait(PartitionTarget target, Throwable thrown) {
         if (!(ApiException.unwrap(thrown) instanceof ApiException failure
                 && failure.error() instanceof ApiError.Overloaded)) {
             return CompletableFuture.failedFuture(thrown);
         }
-        Executor later = CompletableFuture.delayedExecutor(
-                OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(backend.executor()));
+        Executor later = CompletableFuture.delayedExecutor(OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, executor);
         return CompletableFuture.runAsync(() -> {}, later).thenCompose(due -> offsetsOnly(target));
     }
 
     private CompletionStage<PartitionReply> readNow(PartitionTarget target, long offset, int maxBytes) {
         PartitionRequest fetch = new PartitionRequest.Fetch(offset, Math.max(1, maxBytes), 1, 0, mode(target));
-        if (maxBytes > 0 && selection(target).preferred().isEmpty()) {
+        PartitionReply cached = readCached(route(target), offset, maxBytes);
+        if (cached != null) {
+            context.onServed(target, fetch, cached, System.nanoTime() - startNanos);
+            return CompletableFuture.completedFuture(cached);
+        } else if (maxBytes > 0 && selection(target).preferred().isEmpty()) {
             return call(target, fetch).response();
         }
         // Only a fetch can confirm that the offset is out of range. On a follower, it would usually find records.
@@ -162,9 +284,37 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                         : CompletableFuture.completedFuture(reply));
     }
 
-    private ReplicaSelector.Selection selection(@Nullable PartitionTarget target) {
-        return Objects.requireNonNull(
-                selections.get(Objects.requireNonNull(target).key()));
+    /** Reads from the leader's cache, or only its offsets if the limit is 0. Returns null if the replica must be asked. */
+    private @Nullable PartitionReply readCached(CachedPartition.Route route, long offset, int maxBytes) {
+        PublishedOffsets.Offsets at = route.offsets();
+        LoadMeter leader = route.leader();
+        if (leader == null || at == null || !at.contains(offset)) {
+            return null;
+        } else if (maxBytes == 0) {
+            return fetched(LogSlice.EMPTY, at);
+        }
+        LogSlice slice = LogSlice.from(leader.log().readCached(offset, at.commitIndex(), maxBytes), offset, maxBytes);
+        if (slice.recordCount(0) == 0 || offset < leader.log().compactedEndOffset()) {
+            return null;
+        } else if (mode.readCommitted()
+                && (slice.nextOffset() > at.lastStableOffset()
+                        || slice.batches().stream().anyMatch(RecordBatch::isTransactional))) {
+            return null; // Only the replica knows which transactions were aborted.
+        }
+        leader.fetched(slice.sizeBytes());
+        return fetched(slice, at);
+    }
+
+    private static PartitionReply.Fetched fetched(LogSlice slice, PublishedOffsets.Offsets at) {
+        return new PartitionReply.Fetched(0, slice, at.logStartOffset(), at.highWatermark(), at.lastStableOffset());
+    }
+
+    private CachedPartition.Route route(PartitionTarget target) {
+        return Objects.requireNonNull(routes.get(target.key()));
+    }
+
+    private ReplicaSelector.Selection selection(PartitionTarget target) {
+        return route(target).selection();
     }
 
     private ReadMode mode(PartitionTarget target) {
@@ -181,40 +331,56 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         return context.send(target, request, deadlineMillis, selection(target).leader());
     }
 
-    private LeaderReadApi.Fetched response(List<MultiPartitionFetch.Outcome> outcomes, int budget) {
-        List<LeaderReadApi.PartitionRecords> partitions = new ArrayList<>(outcomes.size());
+    private LeaderReadApi.Fetched response(
+            List<MultiPartitionFetch.Outcome> outcomes, Map<CachedPartition, Integer> indexes, int budget) {
+        List<LeaderReadApi.PartitionRecords> partitions = new ArrayList<>();
         long total = 0;
-        for (MultiPartitionFetch.Outcome outcome : outcomes) {
+        for (CachedPartition partition : session.partitions()) {
+            int index = partition.isRead ? Objects.requireNonNull(indexes.get(partition)) : outcomes.size();
+            if (index >= outcomes.size()) { // The partition was idle until the reads finished.
+                partitions.add(
+                        records(partition, fetched(LogSlice.EMPTY, partition.idleOffsets()), OptionalInt.empty()));
+                continue;
+            }
+            MultiPartitionFetch.Outcome outcome = outcomes.get(index);
             PartitionReply.Fetched fetched = outcome.fetched();
             ApiError error = outcome.error();
             if (error != null || fetched == null) {
-                partitions.add(LeaderReadApi.PartitionRecords.failed(Objects.requireNonNull(error)));
+                partitions.add(LeaderReadApi.PartitionRecords.failed(
+                        partition.key, partition.source, Objects.requireNonNull(error)));
                 continue;
             }
             int size = fetched.batches().sizeBytes();
             boolean fits = total == 0
                     || size <= Math.min(budget - total, outcome.spec().maxBytes());
-            List<Bytes> batches = !fits
-                    ? List.of()
-                    : fetched.batches().chunks().stream()
-                            .map(chunk -> Bytes.wrap(chunk.array(), chunk.arrayOffset(), chunk.sizeBytes()))
-                            .toList();
             total += fits ? size : 0;
-            var aborted = fetched.aborted().stream()
-                    .filter(any -> fits)
-                    .map(it -> new LeaderReadApi.AbortedTransaction(it.producerId(), it.firstOffset()))
-                    .toList();
-            partitions.add(new LeaderReadApi.PartitionRecords(
-                    batches,
-                    aborted,
-                    fetched.logStartOffset(),
-                    fetched.highWatermark(),
-                    fetched.lastStableOffset(),
-                    size == 0 ? selection(outcome.spec().target()).preferred() : OptionalInt.empty(),
-                    null));
+            OptionalInt preferred = size == 0 ? partition.route().selection().preferred() : OptionalInt.empty();
+            partitions.add(records(partition, fits ? fetched : fetched.withoutBatches(), preferred));
         }
-        reservation.resize(total + (long) outcomes.size() * PARTITION_OVERHEAD_BYTES);
+        reservation.resize(total + (long) partitions.size() * PARTITION_OVERHEAD_BYTES);
         return new LeaderReadApi.Fetched(partitions, total, 0);
+    }
+
+    private static LeaderReadApi.PartitionRecords records(
+            CachedPartition partition, PartitionReply.Fetched fetched, OptionalInt preferred) {
+        List<Bytes> batches = new ArrayList<>();
+        for (var chunk : fetched.batches().chunks()) {
+            batches.add(Bytes.wrap(chunk.array(), chunk.arrayOffset(), chunk.sizeBytes()));
+        }
+        List<LeaderReadApi.AbortedTransaction> aborted = new ArrayList<>();
+        for (var it : fetched.aborted()) {
+            aborted.add(new LeaderReadApi.AbortedTransaction(it.producerId(), it.firstOffset()));
+        }
+        return new LeaderReadApi.PartitionRecords(
+                partition.key,
+                partition.source,
+                batches,
+                aborted,
+                fetched.logStartOffset(),
+                fetched.highWatermark(),
+                fetched.lastStableOffset(),
+                preferred,
+                null);
     }
 
     @Override

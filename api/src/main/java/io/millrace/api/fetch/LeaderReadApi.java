@@ -16,8 +16,6 @@ import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.PartitionKey;
-import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -28,7 +26,7 @@ import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.stream.IntStream;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,11 +39,19 @@ public final class LeaderReadApi {
     public record Source(String topic, int partition, int expectedEpoch) {}
 
     /**
-     * One partition of a fetch.
+     * The options of a fetch. Limits that exceed the broker's are lowered.
      *
+     * @param readCommitted whether to stop at the last stable offset and list aborted transactions
      * @param rack present if the client can read from followers; the empty string if it has no rack
+     * @param topicNames returns the current name of a partition's topic, or the empty string for an unknown id
      */
-    public record Position(Source source, long offset, int maxBytes, Optional<String> rack) {}
+    public record Options(
+            int maxBytes,
+            int minBytes,
+            int maxWaitMillis,
+            boolean readCommitted,
+            Optional<String> rack,
+            Function<FetchSession.Key, String> topicNames) {}
 
     /**
      * The result of a fetch for one partition. With an error, the offsets are -1.
@@ -54,6 +60,8 @@ public final class LeaderReadApi {
      * @param preferredReplica the broker from which to fetch instead; there are no batches then
      */
     public record PartitionRecords(
+            FetchSession.Key key,
+            Source source,
             List<Bytes> batches,
             List<AbortedTransaction> aborted,
             long logStartOffset,
@@ -61,8 +69,8 @@ public final class LeaderReadApi {
             long lastStableOffset,
             OptionalInt preferredReplica,
             @Nullable ApiError error) {
-        public static PartitionRecords failed(ApiError error) {
-            return new PartitionRecords(List.of(), List.of(), -1, -1, -1, OptionalInt.empty(), error);
+        static PartitionRecords failed(FetchSession.Key key, Source source, ApiError error) {
+            return new PartitionRecords(key, source, List.of(), List.of(), -1, -1, -1, OptionalInt.empty(), error);
         }
     }
 
@@ -138,51 +146,33 @@ public final class LeaderReadApi {
     }
 
     /**
-     * Fetches from any number of partitions. Limits that exceed the broker's are lowered. The response is charged to
-     * the context's account until its {@code onSent} is called.
-     *
-     * @param readCommitted whether to stop at the last stable offset and omit aborted transactions
+     * Fetches from any number of partitions. The response is charged to the context's account until its {@code onSent}
+     * is called.
      */
     public CompletionStage<OutboundResponse<Fetched>> fetch(
-            List<Position> positions,
-            int maxBytes,
-            int minBytes,
-            int maxWaitMillis,
-            boolean readCommitted,
-            ReadContext context) {
-        Map<String, ApiError> denied = access.deniedTopics(
-                context.caller(), Operation.READ, positions.stream().map(at -> at.source()
-                        .topic()));
-        Map<PartitionKey, ReplicaSelector.Selection> selections = new HashMap<>();
-        List<MultiPartitionFetch.FetchSpec> specs = positions.stream()
-                .map(at -> spec(at, denied, selections, context.caller()))
-                .toList();
-        boolean redirects = selections.values().stream()
-                .anyMatch(selection -> selection.preferred().isPresent());
+            FetchSession session, Options options, ReadContext context) {
         ReadLimits limits = new ReadLimits(
-                Math.max(1, Math.min(maxBytes, ReadLimits.TOTAL_BYTES_MAX)),
-                minBytes,
-                positions.isEmpty() || redirects
-                        ? 0
-                        : Math.max(0, Math.min(maxWaitMillis, ReadLimits.WAIT_MILLIS_MAX)));
+                Math.max(1, Math.min(options.maxBytes(), ReadLimits.TOTAL_BYTES_MAX)),
+                options.minBytes(),
+                session.size() == 0 ? 0 : Math.max(0, Math.min(options.maxWaitMillis(), ReadLimits.WAIT_MILLIS_MAX)));
         long now = context.nowMillis();
         long timeoutMillis = timeouts.timeoutMillis(context.caller(), limits.waitMillis());
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         LeaderFetch fetch = new LeaderFetch(
                 backend,
-                new LeaderFetch.Partitions(specs, selections),
-                ReadMode.leader(readCommitted).forKafkaClient(),
+                new LeaderFetch.Partitions(session, some -> route(some, options, context.caller())),
+                ReadMode.leader(options.readCommitted()).forKafkaClient(),
                 context,
                 reservation,
                 waitUntil,
                 now + timeoutMillis);
-        long heapBytes = ThrottledRead.HEAP_BYTES + (long) specs.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
+        long heapBytes = ThrottledRead.HEAP_BYTES + (long) session.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
         return reservation.releaseOnFailure(
                 () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)
                         .start()
-                        .thenApply(fetched -> new OutboundResponse<>(
-                                reauthorized(positions, fetched, context.caller()), reservation::release)));
+                        .thenApply(fetched ->
+                                new OutboundResponse<>(reauthorized(fetched, context.caller()), reservation::release)));
     }
 
     /** Returns how long the caller's next fetch would have to wait for its quota, in milliseconds. */
@@ -191,49 +181,55 @@ public final class LeaderReadApi {
         return throttle == null ? 0 : throttle.expectedWaitMillis();
     }
 
-    private MultiPartitionFetch.FetchSpec spec(
-            Position at,
-            Map<String, ApiError> denied,
-            Map<PartitionKey, ReplicaSelector.Selection> selections,
-            RequestContext caller) {
-        PartitionTarget target = null;
-        ApiError problem = null;
-        try {
-            ReplicaSelector.Selection selection = resolve(at.source(), at.rack(), denied, caller);
-            var unused = topics.readableTopic(at.source().topic());
-            target = selection.target();
-            selections.put(target.key(), selection);
-        } catch (ApiException e) {
-            problem = backend.errors().toApiError(e);
+    /** Authorizes the partitions and sets their routes. Returns the errors of those that get none. */
+    private Map<CachedPartition, ApiError> route(
+            List<CachedPartition> partitions, Options options, RequestContext caller) {
+        for (CachedPartition partition : partitions) {
+            partition.setRoute(null);
+            partition.source = new Source(
+                    options.topicNames().apply(partition.key),
+                    partition.key.partition(),
+                    partition.source.expectedEpoch());
         }
-        return new MultiPartitionFetch.FetchSpec(
-                at.source().topic(),
-                at.source().partition(),
-                at.offset(),
-                Math.max(
-                        1,
-                        Math.min(
-                                at.maxBytes(),
-                                Math.max(backend.partitionBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX))),
-                target,
-                problem);
-    }
-
-    /** Drops the records of topics to which the caller has lost access while the fetch was waiting. */
-    private Fetched reauthorized(List<Position> positions, Fetched fetched, RequestContext caller) {
         Map<String, ApiError> denied = access.deniedTopics(
                 caller,
                 Operation.READ,
-                IntStream.range(0, positions.size())
-                        .filter(i -> !fetched.partitions().get(i).batches().isEmpty())
-                        .mapToObj(i -> positions.get(i).source().topic()));
-        List<PartitionRecords> allowed = new ArrayList<>(fetched.partitions());
-        for (int i = 0; i < positions.size(); i++) {
-            ApiError denial = denied.get(positions.get(i).source().topic());
-            if (denial != null) {
-                allowed.set(i, PartitionRecords.failed(denial));
+                partitions.stream().map(it -> it.source.topic()).filter(name -> !name.isEmpty()));
+        Map<CachedPartition, ApiError> errors = new HashMap<>();
+        for (CachedPartition partition : partitions) {
+            try {
+                ReplicaSelector.Selection selection = resolve(partition.source, options.rack(), denied, caller);
+                PartitionTarget target = selection.target();
+                var unused = topics.readableTopic(target.topic());
+                ReplicaId replica = new ReplicaId(
+                        target.topic(),
+                        target.topicId(),
+                        target.partition(),
+                        replicas.leaders().broker());
+                boolean readsHere = selection.leader().equals(backend.broker())
+                        && selection.preferred().isEmpty();
+                partition.setRoute(new CachedPartition.Route(
+                        selection, readsHere ? ledPartitions.find(replica).orElse(null) : null));
+            } catch (ApiException e) {
+                errors.put(partition, backend.errors().toApiError(e));
             }
         }
+        return errors;
+    }
+
+    /** Drops the records of topics to which the caller has lost access while the fetch was waiting. */
+    private Fetched reauthorized(Fetched fetched, RequestContext caller) {
+        Map<String, ApiError> denied = access.deniedTopics(
+                caller,
+                Operation.READ,
+                fetched.partitions().stream()
+                        .filter(it -> !it.batches().isEmpty())
+                        .map(it -> it.source().topic()));
+        List<PartitionRecords> allowed = new ArrayList<>(fetched.partitions());
+        allowed.replaceAll(records -> {
+            ApiError denial = denied.get(records.source().topic());
+            return denial == null ? records : PartitionRecords.failed(records.key(), records.source(), denial);
+        });
         return new Fetched(allowed, fetched.sizeBytes(), fetched.throttleMillis());
     }
 

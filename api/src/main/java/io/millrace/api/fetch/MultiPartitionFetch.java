@@ -5,6 +5,7 @@ import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.record.RecordLimits;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -34,6 +35,9 @@ final class MultiPartitionFetch {
         default boolean countsForMinBytes(LogSlice batches) {
             return true;
         }
+
+        /** Called whenever all partitions have responded with too little, so that the fetch waits. */
+        default void onWait() {}
     }
 
     /**
@@ -119,7 +123,7 @@ final class MultiPartitionFetch {
             boolean mayWait,
             Sender sender,
             Function<Throwable, ApiError> toApiError) {
-        this.slots = specs.stream().map(Slot::new).toList();
+        this.slots = new ArrayList<>(specs.stream().map(Slot::new).toList());
         this.minBytes = minBytes;
         this.mayWait = mayWait;
         this.sender = sender;
@@ -130,6 +134,24 @@ final class MultiPartitionFetch {
     synchronized CompletionStage<List<Outcome>> start() {
         slots.stream().filter(slot -> !slot.hasResponded()).forEach(slot -> send(slot, false));
         proceed();
+        return result;
+    }
+
+    /**
+     * Adds partitions, and starts a fetch that was created without any. It has no effect on a finished fetch.
+     *
+     * @param endsWait whether to finish as soon as all partitions have responded
+     */
+    synchronized void add(List<FetchSpec> specs, boolean endsWait) {
+        waitExpired |= endsWait;
+        List<Slot> added = specs.stream().map(Slot::new).toList();
+        slots.addAll(added);
+        added.forEach(slot -> send(slot, false));
+        proceed();
+    }
+
+    /** Returns the outcomes in the order in which their partitions were added. The future never fails. */
+    CompletableFuture<List<Outcome>> result() {
         return result;
     }
 
@@ -192,6 +214,7 @@ final class MultiPartitionFetch {
         if (failed || !mayWait || waitExpired || sizeBytes >= minBytes) {
             finish();
         } else {
+            sender.onWait();
             slots.stream()
                     .filter(slot -> slot.fetched != null && !slot.inFlight)
                     .forEach(slot -> send(slot, true));

@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -30,6 +31,7 @@ public final class ReadContext {
     private final ResponseMemoryPool.Account memory;
     private final boolean zeroCopy;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
+    private final Set<CompletableFuture<Boolean>> timers = ConcurrentHashMap.newKeySet();
 
     /**
      * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is the
@@ -159,9 +161,21 @@ public final class ReadContext {
         return call;
     }
 
+    void onServed(PartitionTarget target, PartitionRequest request, PartitionReply reply, long nanos) {
+        gateway.onServed(target, request, reply, nanos);
+    }
+
+    /** Completes a future with true at the given time, or when the call ends. Completing it earlier stops the timer. */
+    void startTimer(CompletableFuture<Boolean> expired, long atMillis) {
+        timers.add(expired);
+        var unused = expired.completeOnTimeout(true, isClosed() ? 0 : atMillis - nowMillis(), TimeUnit.MILLISECONDS)
+                .thenRun(() -> timers.remove(expired));
+    }
+
     /** Releases the memory and cancels all requests in flight, because the call has ended. */
     public void close() {
         memory.close();
+        timers.forEach(timer -> timer.complete(true));
         cancelRequests();
     }
 

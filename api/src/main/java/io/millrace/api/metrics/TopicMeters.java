@@ -99,7 +99,7 @@ final class TopicMeters {
                 counter(
                         topic,
                         "millrace.fetch.requests",
-                        "Partition fetches completed through this broker, including empty ones.",
+                        "Partition fetches completed through this broker. A Kafka fetch skips idle partitions.",
                         counters.fetchRequests),
                 counter(topic, "millrace.fetch.records", "Records fetched through this broker.", counters.fetchRecords),
                 counter(

@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.security.Principal;
 import java.util.List;
 import java.util.OptionalInt;
@@ -152,6 +153,11 @@ public final class PartitionGateway {
             }
         }
         return admit(target, request, deadlineMillis, requiredLeader);
+    }
+
+    /** Reports a request that the caller has served itself, for the metrics. */
+    public void onServed(PartitionTarget target, PartitionRequest request, PartitionReply reply, long nanos) {
+        listener.onResponse(target, request, reply, nanos);
     }
 
     private PartitionCall admit(

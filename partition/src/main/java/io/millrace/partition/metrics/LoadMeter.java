@@ -1,13 +1,14 @@
 package io.millrace.partition.metrics;
 
 import io.millrace.partition.raft.log.cache.ReplicaLog;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counters for the traffic that a replica has served as leader since it started. Only the replica's actor writes them,
- * at the cost of a plain field write. Any thread may read them and may see slightly stale values.
+ * Counters for the traffic that a replica has served as leader since it started, and the parts of the replica that other
+ * threads may read. Thread-safe. Only {@link #offsets} is never stale.
  */
 public final class LoadMeter {
     private final AtomicLong bytesIn = new AtomicLong();
@@ -18,16 +19,26 @@ public final class LoadMeter {
     private final AtomicLong stableOffsetLag = new AtomicLong();
     private final AtomicLong oldestTransactionOffset = new AtomicLong(-1);
     private final AtomicLong logStartOffset = new AtomicLong();
+    private final PublishedOffsets offsets = new PublishedOffsets();
     private volatile @Nullable ReplicaLog log;
 
+    public PublishedOffsets offsets() {
+        return offsets;
+    }
+
+    /** Returns the log, which is open once offsets have been published. */
+    public ReplicaLog log() {
+        return Objects.requireNonNull(log);
+    }
+
     public void produced(int bytes) {
-        add(bytesIn, bytes);
-        add(requests, 1);
+        bytesIn.addAndGet(bytes);
+        requests.incrementAndGet();
     }
 
     public void fetched(int bytes) {
-        add(bytesOut, bytes);
-        add(requests, 1);
+        bytesOut.addAndGet(bytes);
+        requests.incrementAndGet();
     }
 
     public void setLog(ReplicaLog opened) {
@@ -46,10 +57,6 @@ public final class LoadMeter {
         openTransactions.lazySet(open);
         stableOffsetLag.lazySet(highWatermark - lastStableOffset);
         oldestTransactionOffset.lazySet(open == 0 ? -1 : lastStableOffset);
-    }
-
-    private static void add(AtomicLong counter, long delta) {
-        counter.lazySet(counter.getPlain() + delta);
     }
 
     /** Returns the bytes of accepted produce requests, including duplicates. */

@@ -14,7 +14,7 @@ final class LeadershipReporter {
     private final ActorRef<PartitionCommand> self;
     private final ActorRef<LeaderObserved> observer;
     private final LedPartitions ledPartitions;
-    private final LoadMeter load = new LoadMeter();
+    private final LoadMeter load;
     private List<Integer> inSync = List.of();
 
     LeadershipReporter(
@@ -23,6 +23,7 @@ final class LeadershipReporter {
             ActorRef<LeaderObserved> observer,
             LedPartitions ledPartitions) {
         this.state = state;
+        this.load = state.load();
         this.self = self;
         this.observer = observer;
         this.ledPartitions = ledPartitions;

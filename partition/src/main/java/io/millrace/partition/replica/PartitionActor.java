@@ -253,6 +253,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onSignal(ChildFailed.class, this::onRaftFailed)
                 .onSignal(Terminated.class, terminated -> onRaftStopped("stopped"))
                 .onSignal(PostStop.class, signal -> {
+                    state.stopServing();
                     compaction.cancel();
                     return this;
                 })

@@ -107,6 +107,7 @@ final class RaftEventHandler {
 
     /** Continues the work that waits for the producer state to be loaded. */
     void onProducerStateAdvanced() {
+        state.publishOffsets();
         retention.onCommitted();
         serveIfReady();
         reads.onCommitted(); // the last stable offset may have advanced
@@ -177,6 +178,7 @@ final class RaftEventHandler {
             return;
         }
         producerState.onCommitted(committed.index());
+        state.publishOffsets();
         writes.onCommitted(committed.index());
         retention.onCommitted();
         serveIfReady();

@@ -1,6 +1,8 @@
 package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.RecentFsyncs;
@@ -36,6 +38,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     private final BooleanSupplier isLookingUpOffset;
     private final Supplier<Optional<TransactionIndex>> transactions;
     private final QuorumFlushTracker quorumFlush = new QuorumFlushTracker();
+    private final LoadMeter load = new LoadMeter();
 
     /** The Raft member reads this when it builds a snapshot. */
     private final AtomicLong logStartOffset;
@@ -128,6 +131,25 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     @Override
     public void advanceLogStartOffset(long offset) {
         logStartOffset.accumulateAndGet(offset, Math::max);
+        publishOffsets();
+    }
+
+    LoadMeter load() {
+        return load;
+    }
+
+    /** Must follow every change of the offsets or of {@link #isServing}, before any response that reveals it. */
+    void publishOffsets() {
+        load.offsets()
+                .publish(
+                        serving
+                                ? new PublishedOffsets.Offsets(
+                                        term,
+                                        commitIndex(),
+                                        logStartOffset(),
+                                        offsets().highWatermark(),
+                                        lastStableOffset())
+                                : null);
     }
 
     /**
@@ -247,6 +269,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         leader = change.leader();
         termStartIndex = change.lastIndex();
         serving = false;
+        publishOffsets();
     }
 
     boolean isLeader() {
@@ -275,10 +298,12 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
 
     void startServing() {
         serving = true;
+        publishOffsets();
     }
 
     void stopServing() {
         serving = false;
+        publishOffsets();
     }
 
     // -------------------------------------------------------------------------------------------------------- stopping
@@ -288,6 +313,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         role = Role.FOLLOWER;
         leader = OptionalInt.empty();
         serving = false;
+        publishOffsets();
     }
 
     boolean isStopped() {

@@ -378,6 +378,45 @@ class KafkaRecordsTest {
     }
 
     @Test
+    void idlePartitionsCostNoRequestButWakeTheFetch() throws Exception {
+        String topic = topic(20);
+        FetchPartition[] ends = new FetchPartition[20];
+        for (int i = 0; i < ends.length; i++) {
+            write(topic, i, batch("a"));
+            ends[i] = at(i, 1);
+        }
+        try (KafkaTestClient consumer = new KafkaTestClient(broker.clientPort())) {
+            var waiting = consumer.send(fetch(topic, ends).setMaxWaitMs(600_000), 12);
+            assertThat(read(fetch(topic, ends).setMaxWaitMs(20)))
+                    .extracting(PartitionData::highWatermark)
+                    .containsOnly(1L);
+
+            write(topic, 19, batch("b"));
+
+            assertThat(batches(partitions(consumer.receive(waiting, FetchResponseData.class))
+                            .get(19)))
+                    .hasSize(1);
+        }
+        String sample = "millrace_fetch_requests_total{topic=\"" + topic + "\"}";
+        assertThat(broker.http("/metrics")
+                        .body()
+                        .lines()
+                        .filter(line -> line.startsWith(sample))
+                        .mapToDouble(line -> Double.parseDouble(line.substring(sample.length())))
+                        .sum())
+                .isOne();
+    }
+
+    @Test
+    void fetchAfterAnAcknowledgementHasTheRecord() throws IOException {
+        String topic = topic(1);
+        for (int offset = 0; offset < 200; offset++) {
+            write(topic, 0, batch("a"));
+            assertThat(batches(read(fetch(topic, at(0, offset))).get(0))).hasSize(1);
+        }
+    }
+
+    @Test
     void fetchErrorsAreReturnedWithoutWaiting() throws IOException {
         String topic = topic(1);
         int epoch = describe(client, topic).partitions().get(0).leaderEpoch();

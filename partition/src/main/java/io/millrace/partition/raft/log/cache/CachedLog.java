@@ -155,6 +155,14 @@ public final class CachedLog implements ReplicaLog {
         });
     }
 
+    @Override
+    public List<Entry> readCached(long offset, long toIndex, int maxBytes) {
+        OptionalLong index = cache.indexOfOffset(offset);
+        return index.isEmpty()
+                ? List.of()
+                : cache.read(index.getAsLong(), toIndex, maxBytes).orElse(List.of());
+    }
+
     private CompletionStage<List<Entry>> fromFiles(long offset, long toIndex, int maxBytes) {
         long until = Math.min(toIndex, lastIndexInFiles());
         return blocking(() -> log.read(log.indexOfOffset(offset), until, maxBytes));

@@ -33,6 +33,11 @@ public interface ReplicaLog {
      */
     CompletionStage<List<Entry>> readFromOffset(long offset, long toIndex, int maxBytes);
 
+    /** Like {@link #readFromOffset}, but returns no entries unless the first one is cached. */
+    default List<Entry> readCached(long offset, long toIndex, int maxBytes) {
+        return List.of();
+    }
+
     /**
      * Returns the file regions that hold the entries from this offset on, for a zero-copy send, if they are large
      * enough to be worth it.
