@@ -80,7 +80,9 @@ final class QuiescenceControl {
         LeaderState leadership = state.leadership();
         if (leadership != null) {
             leadership.unquiesce(nowMillis);
-            leadership.sendHeartbeats(nowMillis, state.log().commitIndex(), state.out());
+            if (!(cause instanceof Input.Propose)) { // New entries wake the followers by themselves.
+                leadership.sendHeartbeats(nowMillis, state.log().commitIndex(), state.out());
+            }
         } else if (!(cause instanceof Input.PeerUnreachable)) {
             state.timer().onUnquiesced(nowMillis);
         }

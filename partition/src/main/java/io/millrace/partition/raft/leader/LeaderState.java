@@ -322,6 +322,7 @@ public final class LeaderState {
             Progress progress = peer.getValue();
             boolean isLagging = !absent.contains(peer.getKey())
                     && (progress.matchIndex() != log.lastIndex()
+                            || !progress.hasConfirmedCommit() // The Quiesce message is not repeated if it is lost.
                             || nowMillis - progress.lastActiveMillis() > settings.electionTimeoutMillisMin());
             if (progress.isReading() || isLagging) {
                 return false;

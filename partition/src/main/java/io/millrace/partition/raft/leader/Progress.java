@@ -48,6 +48,9 @@ public final class Progress {
     /** The time since which a commit index update has been waiting to be sent. */
     private long commitPendingSinceMillis = NOT_WAITING_MILLIS;
 
+    /** Whether the follower has responded to a heartbeat since the latest commit index was sent. */
+    private boolean hasConfirmedCommit;
+
     /** The incarnation of the follower that this progress refers to. */
     private long incarnation;
     /** Whether that incarnation has responded, as opposed to being known only from a configuration. */
@@ -197,7 +200,12 @@ public final class Progress {
         snapshotPaused = nowMillis - lastActiveMillis > settings.electionTimeoutMillisMin();
     }
 
+    boolean hasConfirmedCommit() {
+        return hasConfirmedCommit;
+    }
+
     void onCommitAdvanced(long nowMillis) {
+        hasConfirmedCommit = false;
         commitPendingSinceMillis = Math.min(commitPendingSinceMillis, nowMillis);
     }
 
@@ -234,6 +242,7 @@ public final class Progress {
     }
 
     public void onAccepted(long newMatchIndex) {
+        hasConfirmedCommit |= newMatchIndex == matchIndex && commitPendingSinceMillis == NOT_WAITING_MILLIS;
         staleRejections = 0;
         matchIndex = Math.max(matchIndex, newMatchIndex);
         nextIndex = Math.max(nextIndex, matchIndex + 1);

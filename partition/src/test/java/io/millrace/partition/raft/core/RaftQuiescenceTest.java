@@ -65,6 +65,30 @@ class RaftQuiescenceTest {
         }
 
         @Test
+        void leaderRepeatsTheCommitIndexUntilEachFollowerHasResponded() {
+            RaftHarness harness = leader(3, SETTINGS.withQuiesceAfterMillis(0), 1);
+            harness.allDurable();
+            harness.receiveAccepted(3, 2);
+
+            runHeartbeats(harness, 4, 2);
+
+            assertThat(harness.core.isQuiesced()).isFalse();
+            idleUntilQuiesced(harness, 2, 3);
+        }
+
+        @Test
+        void proposalWakesTheGroupWithoutHeartbeats() {
+            RaftHarness harness = leader(3, 1);
+            idleUntilQuiesced(harness, 2, 3);
+            harness.elapse(AN_HOUR);
+
+            Output output = harness.propose(1);
+
+            assertThat(output.messages()).isEmpty();
+            assertThat(output.replicate()).hasSize(2);
+        }
+
+        @Test
         void leaderDoesNotQuiesceWithUnreplicatedProposal() {
             RaftHarness harness = leader(3, 1);
             runHeartbeats(harness, 20, 2, 3);
