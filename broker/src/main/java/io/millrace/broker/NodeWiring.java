@@ -89,7 +89,7 @@ final class NodeWiring {
     final LeaderView leaders = new LeaderView();
     final LedPartitions ledPartitions = new LedPartitions();
     final DiskReport diskReport = new DiskReport();
-    final OpenLogs openLogs = new OpenLogs();
+    final OpenLogs openLogs;
     final ClusterClock clocks = new ClusterClock(System::currentTimeMillis, NodeWiring::monotonicMillis);
     final CacheBudget caches;
     final CompactionScheduler compaction;
@@ -120,6 +120,7 @@ final class NodeWiring {
         this.liveSettings = new LiveSettings(settings, () -> metadata.current().brokerSettings());
         this.topics = new TopicLookup(metadata::current, resources.readiness);
 
+        this.openLogs = new OpenLogs(resources.redoLog);
         this.caches = new CacheBudget(settings.cache());
         this.compaction = new CompactionScheduler(
                 settings.compaction(),

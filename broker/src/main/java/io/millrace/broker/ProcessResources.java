@@ -18,6 +18,7 @@ import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.NativeLibraries;
 import io.millrace.partition.raft.journal.JournalFsyncListener;
+import io.millrace.partition.raft.log.redo.RedoLog;
 import io.millrace.partition.raft.transport.PeerId;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import java.util.ArrayDeque;
@@ -33,6 +34,7 @@ final class ProcessResources implements AutoCloseable {
     final BootstrapService bootstrap;
     final BrokerMetrics metrics;
     final AuditLog audit;
+    final RedoLog redoLog;
     final Readiness readiness = new Readiness();
     final ManagementBackend management = new ManagementBackend();
     final MetadataView metadata = new MetadataView();
@@ -52,6 +54,9 @@ final class ProcessResources implements AutoCloseable {
             NativeLibraries.load(dataDirectory.nativeLibraries());
             this.metrics = new BrokerMetrics(settings.metricsTopicsMax());
             closers.push(metrics::close);
+            this.redoLog = dataDirectory.startRedoLog(settings.redoLogBytes(), metrics.replicas()::fsynced);
+            closers.push(redoLog::close);
+            metrics.registerRedoLog(redoLog);
             AuditOutput auditOutput = AuditOutput.open(settings.security().auditFile());
             closers.push(auditOutput::close);
             this.audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);

@@ -17,6 +17,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.millrace.coordinator.route.RouteCoordinator;
 import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.partition.raft.log.redo.RedoLog;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.time.Duration;
 import java.util.Arrays;
@@ -178,5 +179,11 @@ public final class BrokerMetrics implements AutoCloseable {
         return Arrays.stream(bounds)
                 .mapToObj(millis -> Duration.ofNanos((long) (millis * NANOS_PER_MILLI)))
                 .toArray(Duration[]::new);
+    }
+
+    public void registerRedoLog(RedoLog redoLog) {
+        Gauge.builder("millrace.log.redo.bytes", redoLog::sizeBytes)
+                .description("Size of the redo log. It is 0 unless small writes have recently shared fsyncs.")
+                .register(registry);
     }
 }

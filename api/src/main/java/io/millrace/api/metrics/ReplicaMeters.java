@@ -88,7 +88,7 @@ public final class ReplicaMeters implements ReplicaMetrics {
                 1_000,
                 5_000);
         this.logFsyncs = BrokerMetrics.fsyncTimer(
-                registry, "millrace.log.fsync", "Time to fsync one partition's log (fdatasync).");
+                registry, "millrace.log.fsync", "Time to fsync one partition's log, or the redo log.");
     }
 
     private static void counter(MeterRegistry registry, String name, String description, LongAdder adder) {

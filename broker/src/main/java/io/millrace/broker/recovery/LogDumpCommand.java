@@ -71,6 +71,7 @@ final class LogDumpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        OfflineLog.warnOfRedoLog(directory.resolve("../.."), errors);
         try (OfflineLog log = OfflineLog.open(directory)) {
             log.forEachEntry(entry -> {}); // finds damage before anything is printed
         } catch (LogCorruptedException damage) {

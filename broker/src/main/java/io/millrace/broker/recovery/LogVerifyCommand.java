@@ -29,6 +29,7 @@ final class LogVerifyCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         Path parent = directory.resolve("replicas");
         List<Path> replicas = Files.isDirectory(parent) ? OfflineLog.replicasIn(parent) : List.of(directory);
+        OfflineLog.warnOfRedoLog(Files.isDirectory(parent) ? directory : directory.resolve("../.."), out);
         int failed = 0;
         for (Path replica : replicas) {
             try (OfflineLog log = OfflineLog.open(replica)) {

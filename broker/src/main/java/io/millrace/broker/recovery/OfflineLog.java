@@ -5,6 +5,7 @@ import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.redo.RedoReplay;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.segment.SegmentHeader;
@@ -24,6 +25,7 @@ import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.protocol.record.RecordBatch;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -63,6 +65,17 @@ final class OfflineLog implements Closeable {
 
     static OfflineLog open(Path directory) throws IOException {
         return new OfflineLog(directory, new ReadOnlyStorage(directory));
+    }
+
+    /** Prints a warning if the redo log of this data directory has not been replayed. */
+    static void warnOfRedoLog(Path dataDirectory, PrintStream out) throws IOException {
+        Path redo = dataDirectory.resolve("redo");
+        if (Files.isDirectory(redo) && RedoReplay.isPending(new ReadOnlyStorage(redo))) {
+            out.println(
+                    "WARNING: the redo log has not been replayed. After a power failure, the logs can lack acknowledged"
+                            + " records or look damaged. To replay it, start the broker, or run 'millrace recover' without"
+                            + " --confirm.");
+        }
     }
 
     /** Opens the entries that precede a damaged frame. Throws {@code damage} if it is not in a segment. */

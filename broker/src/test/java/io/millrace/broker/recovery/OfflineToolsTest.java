@@ -107,6 +107,17 @@ class OfflineToolsTest {
     }
 
     @Test
+    void readersWarnOfARedoLogUntilItIsReplayed() throws IOException {
+        Files.createFile(Files.createDirectory(data(1).resolve("redo"))
+                .resolve("0".repeat(20) + "-" + "a".repeat(16) + ".redo"));
+
+        assertThat(run(0, "log dump " + replica(1, ORDERS))).contains("redo log");
+        assertThat(run(0, "log verify " + data(1))).contains("redo log");
+        run(0, recover(1, "--all"));
+        assertThat(run(0, "log verify " + data(1))).doesNotContain("redo log");
+    }
+
+    @Test
     void damagedLogIsDumpedUpToTheDamageAndEmptiedOnlyOnRequest() throws IOException {
         Files.writeString(segment(), Files.readString(segment(), ISO_8859_1).replace("second", "SECOND"), ISO_8859_1);
         assertThat(run(1, "log verify " + data(1))).contains("FAILED  " + ORDERS, "entry 2");

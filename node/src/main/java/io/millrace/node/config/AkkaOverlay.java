@@ -43,6 +43,7 @@ final class AkkaOverlay {
                 s.capacity(),
                 s.dataDir(),
                 s.diskReserve(),
+                s.redoLogBytes(),
                 s.scrubBytesPerSecond(),
                 s.scrubInterval(),
                 s.compaction(),

@@ -29,6 +29,7 @@ import java.util.Set;
  * @param capacity the broker's capacity relative to other brokers
  * @param diskReserve the disk space to keep free
  * @param decompressedBytesMax the limit on the decompressed size of all compressed batches in one request
+ * @param redoLogBytes the size limit of the redo log; 0 disables it
  * @param scrubBytesPerSecond the scrub rate; 0 disables scrubbing
  * @param scrubInterval the pause before each scrub pass
  * @param cache the limits of the cache of recent log entries
@@ -50,6 +51,7 @@ public record BrokerSettings(
         double capacity,
         Path dataDir,
         DiskReserve diskReserve,
+        long redoLogBytes,
         long scrubBytesPerSecond,
         Duration scrubInterval,
         CompactionScheduler.Settings compaction,
@@ -275,6 +277,7 @@ public record BrokerSettings(
             Duration requestTimeout,
             Duration requestTimeoutMax,
             int inFlightRequestsMax,
+            int kafkaReceiveBufferBytes,
             long pendingBytesMax,
             long connectionBytesMax,
             long responseBytesMax,

@@ -157,6 +157,7 @@ final class NetworkSettingsReader {
                 timeout,
                 timeoutMax,
                 config.integer("client.max-in-flight-requests"),
+                (int) config.bytes("client.kafka-receive-buffer"),
                 config.poolBytes("client.pending-bytes", requestBytesMax),
                 config.poolBytes("client.connection-bytes", requestBytesMax),
                 config.poolBytes("client.response-memory", requestBytesMax),

@@ -72,6 +72,7 @@ final class SettingsReader {
                 config.integer("capacity-percent") / 100.0,
                 dataDir,
                 new DiskReserve(config.bytes("disk-reserve")),
+                config.bytes("redo-log-size"),
                 config.bytes("scrub-rate"),
                 config.duration("scrub-interval"),
                 new CompactionScheduler.Settings(

@@ -8,6 +8,8 @@ import com.fasterxml.jackson.databind.SerializationFeature;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
+import io.millrace.partition.raft.log.redo.RedoLog;
+import io.millrace.partition.raft.log.redo.RedoReplay;
 import io.millrace.partition.raft.log.storage.FileStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,6 +28,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The lock is an operating system lock, so it is released however the process ends. The process id in {@code lock}
  * serves only for error messages. The directory contains {@code lock} and {@code broker.json}, and the subdirectories
- * {@code replicas}, {@code journal}, {@code snapshots} and {@code native}, which other components manage.
+ * {@code replicas}, {@code redo}, {@code journal}, {@code snapshots} and {@code native}, which other components manage.
  */
 public final class DataDirectory implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper()
@@ -102,7 +105,8 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Locks an existing directory for {@code millrace recover}, even if an earlier recovery was interrupted.
+     * Locks an existing directory for {@code millrace recover}, even if an earlier recovery was interrupted. Replays
+     * its redo log, as a broker would.
      *
      * @throws StartupException if it is not a data directory, or another process has locked it
      */
@@ -112,7 +116,9 @@ public final class DataDirectory implements AutoCloseable {
         }
         FileChannel lock = lock(path);
         try {
-            return new DataDirectory(path, lock, read(path).orElseThrow());
+            DataDirectory directory = new DataDirectory(path, lock, read(path).orElseThrow());
+            RedoReplay.run(directory.redoLog(), directory.replicas());
+            return directory;
         } catch (IOException | RuntimeException e) {
             closeQuietly(lock);
             throw e;
@@ -142,6 +148,26 @@ public final class DataDirectory implements AutoCloseable {
     /** Returns the parent directory of the replica logs. */
     public Path replicas() {
         return path.resolve("replicas");
+    }
+
+    /**
+     * Replays and starts the redo log. See {@link RedoLog#start}.
+     *
+     * @throws StartupException if it is corrupt, or the disk fails
+     */
+    public RedoLog startRedoLog(long bytesMax, LongConsumer fsyncNanos) {
+        try {
+            return RedoLog.start(redoLog(), replicas(), bytesMax, fsyncNanos);
+        } catch (IOException e) {
+            throw new StartupException(
+                    "cannot open the redo log in " + redoLog().toAbsolutePath() + ": " + describe(e)
+                            + ". See \"The redo log cannot be replayed\" in docs/guides/recovery.md",
+                    e);
+        }
+    }
+
+    private Path redoLog() {
+        return path.resolve("redo");
     }
 
     /** Returns the directory into which native libraries are unpacked. */

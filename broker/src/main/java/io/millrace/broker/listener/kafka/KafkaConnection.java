@@ -16,6 +16,7 @@ import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOption;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -61,6 +62,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     private final FrameWriter responses;
     private final KafkaDispatcher dispatcher;
     private final FrameQueue requests;
+    private final BatchWindow batches;
     /** Whether the client may stay connected without SASL, because it has a certificate or security is off. */
     private final boolean saslOptional;
 
@@ -77,6 +79,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     private boolean authenticating;
 
     private boolean retryScheduled;
+
     /** Whether further requests are discarded. */
     private boolean stopping;
 
@@ -94,7 +97,8 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         decoder.chargeTo(connection::memoryHolder);
         decoder.takeTurnsAbove(RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
-        this.dispatcher = new KafkaDispatcher(service, connection, authenticator, memory, responses);
+        this.batches = new BatchWindow(this::shrinkReceiveBuffer);
+        this.dispatcher = new KafkaDispatcher(service, connection, authenticator, memory, responses, batches);
         this.requests = new FrameQueue(
                 service.queues(), dispatcher::dispatch, () -> EventLoops.run(channel.eventLoop(), this::proceed));
         this.saslOptional = authenticator.isSaslOptional();
@@ -236,8 +240,16 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         updateReading();
     }
 
+    private void shrinkReceiveBuffer() {
+        if (service.receiveBufferBytes() > 0 && channel.isOpen()) {
+            channel.config().setOption(ChannelOption.SO_RCVBUF, service.receiveBufferBytes());
+        }
+    }
+
     private void updateReading() {
-        boolean isFull = inFlight.size() >= service.inFlightMax()
+        InFlight oldest = inFlight.peek();
+        boolean isFull = (oldest != null && oldest.key() == ApiKeys.PRODUCE.id && batches.isFull(inFlight.size()))
+                || inFlight.size() >= service.inFlightMax()
                 || inFlightBytes >= service.inFlightBytesMax()
                 || requests.isFull();
         // The size limit of the next frame depends on the result of an authentication in flight.

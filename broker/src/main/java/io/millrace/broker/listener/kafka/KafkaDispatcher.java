@@ -48,6 +48,7 @@ final class KafkaDispatcher {
     private static final int CHARGED_RESPONSE_BYTES_MIN = 1 << 10;
 
     private final KafkaService service;
+    private final BatchWindow batches;
     private final ClientConnection connection;
     private final KafkaAuthenticator authenticator;
     private final ReceiveMemoryPool.Account memory;
@@ -78,7 +79,9 @@ final class KafkaDispatcher {
             ClientConnection connection,
             KafkaAuthenticator authenticator,
             ReceiveMemoryPool.Account memory,
-            FrameWriter writer) {
+            FrameWriter writer,
+            BatchWindow batches) {
+        this.batches = batches;
         this.service = service;
         this.connection = connection;
         this.authenticator = authenticator;
@@ -182,6 +185,9 @@ final class KafkaDispatcher {
             return () -> send(slot, rejection, () -> {});
         }
         AbstractRequest body = reader.readRequest(key, version);
+        if (body.data() instanceof ProduceRequestData produce) {
+            batches.onParsed(produce);
+        }
         if (disconnected && body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
             // Kafka writes the request, and stops reading when it cannot send the response.
             if (hasUnsendableResponse) {

@@ -42,6 +42,7 @@ public final class KafkaProtocol implements ClientProtocol {
                 key -> meters.kafkaApi(key.name),
                 queues,
                 live.get().clientListener().inFlightRequestsMax(),
+                live.get().clientListener().kafkaReceiveBufferBytes(),
                 live.get().clientListener().connectionBytesMax() / CONNECTION_BYTES_DIVISOR,
                 Math.min(live.get().requestBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX),
                 live.get().kafkaProduceBytesMax()));

@@ -13,6 +13,7 @@ import java.util.function.Function;
  * What all Kafka connections of a broker share.
  *
  * @param inFlightMax the limit on one connection's requests in flight
+ * @param receiveBufferBytes the socket buffer of a connection whose {@link BatchWindow} is full; 0 leaves it unchanged
  * @param inFlightBytesMax the size of one connection's requests in flight at which it stops reading
  * @param requestBytesMax the size limit of a request other than Produce
  */
@@ -24,6 +25,7 @@ record KafkaService(
         Function<ApiKeys, KafkaApiMeters> meters,
         FrameQueue.Shared queues,
         int inFlightMax,
+        int receiveBufferBytes,
         long inFlightBytesMax,
         int requestBytesMax,
         int produceBytesMax) {}

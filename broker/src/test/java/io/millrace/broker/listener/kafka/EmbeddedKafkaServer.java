@@ -77,6 +77,7 @@ final class EmbeddedKafkaServer {
                 key -> meters,
                 queues,
                 IN_FLIGHT_MAX,
+                0,
                 REQUEST_BYTES_MAX,
                 REQUEST_BYTES_MAX,
                 2 * REQUEST_BYTES_MAX));

@@ -1,5 +1,6 @@
 package io.millrace.partition.raft.log;
 
+import io.millrace.partition.raft.log.redo.RedoLog;
 import io.millrace.partition.raft.log.segment.EntryFrame;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;
@@ -27,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -52,6 +54,7 @@ public final class SegmentedLog implements Closeable {
     private final OffsetReader offsets;
     private final LogRecovery recovery;
     private final LogReader reader;
+    private final RedoLog.@Nullable Handle redo;
     private final CompactedLogStore compacted;
     private final AtomicBoolean modifying = new AtomicBoolean();
 
@@ -63,13 +66,26 @@ public final class SegmentedLog implements Closeable {
 
     private SegmentWriter writer;
     private long durableIndex;
+
+    /** The size of the frames that were appended since the last flush, except through the redo log. */
+    private long unflushedBytes;
+
     /** Whether a flush marker has been written for the current durable index. */
     private boolean hasFlushMarker = true;
     /** The position up to which the active segment's index file covers it, or 0 if it has none. */
     private long indexedEnd;
 
-    private SegmentedLog(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
+    SegmentedLog(
+            Storage storage,
+            LogSettings settings,
+            OffsetReader offsets,
+            LongSupplier salts,
+            RedoLog.@Nullable Handle redo)
             throws IOException {
+        if (redo != null) {
+            redo.barrier(); // Recovery may truncate the log.
+        }
+        this.redo = redo;
         this.storage = storage;
         this.settings = settings;
         this.offsets = offsets;
@@ -97,10 +113,17 @@ public final class SegmentedLog implements Closeable {
         return open(storage, settings, offsets, SALTS::nextLong);
     }
 
+    /** Opens a log that can share fsyncs through a redo log, if one is given. */
+    public static SegmentedLog openShared(
+            Storage storage, LogSettings settings, OffsetReader offsets, RedoLog.@Nullable Handle redo)
+            throws IOException {
+        return new SegmentedLog(storage, settings, offsets, SALTS::nextLong, redo);
+    }
+
     /** Opens the log with a given source of segment salts, which makes simulations deterministic. */
     static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
             throws IOException {
-        return new SegmentedLog(storage, settings, offsets, salts);
+        return new SegmentedLog(storage, settings, offsets, salts, null);
     }
 
     /** Returns whether the directory contains a log. A log whose deletion has started does not count. */
@@ -200,7 +223,53 @@ public final class SegmentedLog implements Closeable {
      * @throws IllegalArgumentException if their indexes, terms or offsets do not follow the last entry
      */
     public void append(List<Entry> entries) throws IOException {
-        validateAndModify(() -> nextOffsetsOf(entries), nextOffsets -> appendChecked(entries, nextOffsets));
+        validateAndModify(() -> nextOffsetsOf(entries), nextOffsets -> {
+            unflushedBytes += frameBytes(entries);
+            buffer(entries, nextOffsets);
+            writer.writeBuffered(settings);
+            publish(view.segments());
+        });
+    }
+
+    /** An append that becomes durable in the redo log. If {@code durable} fails, it needs {@link #flush}. */
+    public record SharedAppend(LogPosition last, long truncationEpoch, CompletableFuture<Void> durable) {}
+
+    /** Appends entries as {@link #append} does, but through the redo log. Returns empty, and appends nothing, if that is not possible or not worthwhile. */
+    public Optional<SharedAppend> appendShared(List<Entry> entries) throws IOException {
+        RedoLog.Handle shared = redo;
+        long bytes = frameBytes(entries);
+        long position = writer.segment().end();
+        boolean followsDurableEntries = durableIndex == view.last().index();
+        if (shared == null
+                || bytes == 0
+                || !followsDurableEntries
+                || position + bytes > settings.segmentBytes()
+                || !shared.accepts(bytes)) {
+            return Optional.empty();
+        }
+        CompletableFuture<Void> durable = new CompletableFuture<>();
+        validateAndModify(() -> nextOffsetsOf(entries), nextOffsets -> {
+            buffer(entries, nextOffsets);
+            shared.append(writer, position, writer.writeBufferedAndCopy(), durable);
+            publish(view.segments());
+        });
+        return Optional.of(new SharedAppend(view.last(), view.truncationEpoch(), durable));
+    }
+
+    /** Records that a shared append has completed successfully. Only the writer may call this. */
+    public void onDurable(SharedAppend append) {
+        if (append.truncationEpoch() == view.truncationEpoch() && append.last().index() > durableIndex) {
+            durableIndex = append.last().index();
+            hasFlushMarker = false;
+        }
+    }
+
+    private static long frameBytes(List<Entry> entries) {
+        long bytes = 0;
+        for (Entry entry : entries) {
+            bytes += EntryFrame.frameBytes(entry.payload());
+        }
+        return bytes;
     }
 
     /**
@@ -318,6 +387,7 @@ public final class SegmentedLog implements Closeable {
     public void reset(Snapshot snapshot) throws IOException {
         LogPosition start = snapshot.position();
         modify(() -> {
+            cancelRedoRecords();
             compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
             // Publish an empty log to readers before deleting any file.
             Segment empty = new Segment(new SegmentHeader(start, snapshot.nextOffset(), 0));
@@ -483,7 +553,7 @@ public final class SegmentedLog implements Closeable {
         return nextOffsets;
     }
 
-    private void appendChecked(List<Entry> entries, long[] nextOffsets) throws IOException {
+    private void buffer(List<Entry> entries, long[] nextOffsets) throws IOException {
         for (int i = 0; i < nextOffsets.length; i++) {
             Entry entry = entries.get(i);
             int frameBytes = EntryFrame.frameBytes(entry.payload());
@@ -503,8 +573,6 @@ public final class SegmentedLog implements Closeable {
                     active.activeSparseIndex(),
                     settings.indexIntervalBytes());
         }
-        writer.writeBuffered(settings);
-        publish(view.segments());
     }
 
     private void publish(List<Segment> segments) {
@@ -539,7 +607,12 @@ public final class SegmentedLog implements Closeable {
     private void doFlush() throws IOException {
         long last = view.last().index();
         if (last > durableIndex) {
-            writer.fsync();
+            if (redo == null) {
+                writer.fsync();
+            } else {
+                redo.fsync(writer, unflushedBytes);
+            }
+            unflushedBytes = 0;
             durableIndex = last;
             hasFlushMarker = false;
         }
@@ -559,6 +632,7 @@ public final class SegmentedLog implements Closeable {
         if (index > before.last().index()) {
             return;
         }
+        cancelRedoRecords();
         int number = before.segmentOf(index);
         Segment shortened;
         Segment old = before.segments().get(number);
@@ -607,6 +681,14 @@ public final class SegmentedLog implements Closeable {
         writer.writeFlushMarker();
         hasFlushMarker = true;
         reader.closeFiles();
+    }
+
+    /** Must precede the replacement of the writer, which would also forget an fsync that failed in a checkpoint. */
+    private void cancelRedoRecords() throws IOException {
+        if (redo != null) {
+            redo.barrier();
+            writer.file().checkNotFailed();
+        }
     }
 
     private void deleteSegment(Segment segment) throws IOException {

@@ -74,6 +74,10 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private static final Set<EntryType> POLICY_FLUSHED_TYPES =
             EnumSet.of(EntryType.DATA, EntryType.DIGEST, EntryType.TIME);
 
+    /** The redo log has completed an append, which had this epoch and start time. */
+    private record SharedAppendEnded(SegmentedLog.SharedAppend append, long epoch, long startNanos, boolean durable)
+            implements Command {}
+
     private enum Flush implements Command {
         INSTANCE
     }
@@ -154,7 +158,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
      * Delay before the flush marker is written, so that acknowledgements need not wait for it. Until then, only a
      * following entry records that the last one was fsynced.
      */
-    private static final Duration MARKER_DELAY = Duration.ofMillis(100);
+    private static final Duration MARKER_DELAY = Duration.ofMillis(500);
 
     private final TimerScheduler<Command> timers;
     private final LogLocation location;
@@ -166,7 +170,11 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     /** Entries to append at the next flush, or before any other change to the log. */
     private final List<Entry> pendingEntries = new ArrayList<>();
 
+    /** Whether a flush is queued, or follows the shared append that is in progress. */
     private boolean flushScheduled;
+
+    private boolean sharedAppendInProgress;
+
     /** Whether an entry was written that must be flushed before it is reported. */
     private boolean mustFsync;
     /**
@@ -213,6 +221,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         return newReceiveBuilder()
                 .onMessageEquals(Create.INSTANCE, this::onCreate)
                 .onMessage(Write.class, this::onWrite)
+                .onMessage(SharedAppendEnded.class, this::onSharedAppendEnded)
                 .onMessage(Reset.class, this::onReset)
                 .onMessage(StoreChunk.class, this::onStoreChunk)
                 .onMessage(TruncatePrefix.class, this::onTruncatePrefix)
@@ -317,7 +326,9 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private void scheduleFlush() {
         if (!flushScheduled) {
             flushScheduled = true;
-            getContext().getSelf().tell(Flush.INSTANCE);
+            if (!sharedAppendInProgress) {
+                getContext().getSelf().tell(Flush.INSTANCE);
+            }
         }
     }
 
@@ -330,6 +341,12 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
 
     private Behavior<Command> onFlush() {
         flushScheduled = false;
+        if (policy.when() == FlushPolicy.When.COMMIT) {
+            attempt(open -> open.appendShared(pendingEntries).ifPresent(this::awaitSharedAppend));
+            if (sharedAppendInProgress) {
+                return this;
+            }
+        }
         appendPending();
         SegmentedLog open = log;
         if (open == null) {
@@ -344,6 +361,43 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             timers.startSingleTimer(FsyncTimeout.INSTANCE, Duration.ofMillis(policy.intervalMillis()));
         }
         return this;
+    }
+
+    private void awaitSharedAppend(SegmentedLog.SharedAppend append) {
+        pendingEntries.clear();
+        sharedAppendInProgress = true;
+        long appendEpoch = epoch;
+        long startNanos = System.nanoTime();
+        ActorRef<Command> self = getContext().getSelf();
+        var unused = append.durable()
+                .whenComplete((done, failure) ->
+                        self.tell(new SharedAppendEnded(append, appendEpoch, startNanos, failure == null)));
+    }
+
+    private Behavior<Command> onSharedAppendEnded(SharedAppendEnded ended) {
+        sharedAppendInProgress = false;
+        if (!ended.durable()) {
+            mustFsync = true;
+            flushScheduled = true;
+        } else if (log != null) {
+            LogPosition last = ended.append().last();
+            log.onDurable(ended.append());
+            onFlushed(log, last, ended.startNanos());
+            listener.tell(new Durable(ended.epoch(), last));
+        }
+        if (flushScheduled) {
+            getContext().getSelf().tell(Flush.INSTANCE);
+        }
+        return this;
+    }
+
+    private void onFlushed(SegmentedLog open, LogPosition last, long startNanos) {
+        open.recentFsyncs().add(last.index(), startNanos, System.nanoTime() - startNanos);
+        if (timers.isTimerActive(MarkerTimeout.INSTANCE)) {
+            fsyncedSinceTimerStart = true;
+        } else {
+            scheduleMarker();
+        }
     }
 
     private Behavior<Command> onFsyncTimeout() {
@@ -372,16 +426,10 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         try {
             long startNanos = System.nanoTime();
             LogPosition last = open.flush();
-            long durationNanos = System.nanoTime() - startNanos;
-            fsyncNanos.accept(durationNanos);
-            open.recentFsyncs().add(last.index(), startNanos, durationNanos);
+            fsyncNanos.accept(System.nanoTime() - startNanos);
+            onFlushed(open, last, startNanos);
             mustFsync = false;
             timers.cancel(FsyncTimeout.INSTANCE);
-            if (timers.isTimerActive(MarkerTimeout.INSTANCE)) {
-                fsyncedSinceTimerStart = true;
-            } else {
-                scheduleMarker();
-            }
             return Optional.of(last);
         } catch (IOException | RuntimeException e) {
             fail("cannot fsync the log", e);

@@ -21,6 +21,8 @@ import akka.persistence.typed.javadsl.SignalHandler;
 import io.millrace.partition.raft.log.LogCorruption;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SnapshotBuilder;
+import io.millrace.partition.raft.log.redo.RedoLog;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.message.HardState;
@@ -141,7 +143,14 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         }
 
         private LogWriter.Opened open(Storage storage, boolean created) throws IOException {
-            SegmentedLog opened = SegmentedLog.open(storage, context.log(), group.offsets());
+            // The metadata group must not queue behind records.
+            RedoLog.Handle redo = context.openLogs()
+                    .redoLog()
+                    .filter(any -> !group.id().isMetadata())
+                    .map(shared -> shared.handle(
+                            group.id().group(), () -> context.disk().space() == DiskSpace.NORMAL))
+                    .orElse(null);
+            SegmentedLog opened = SegmentedLog.openShared(storage, context.log(), group.offsets(), redo);
             try {
                 return new LogWriter.Opened(opened, created, opened.startSnapshot());
             } catch (IOException | RuntimeException e) {

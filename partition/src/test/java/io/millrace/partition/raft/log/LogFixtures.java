@@ -97,7 +97,7 @@ public final class LogFixtures {
     }
 
     /** Returns the snapshot of a log that consists of these entries. */
-    static Snapshot snapshotOf(List<Entry> entries) {
+    public static Snapshot snapshotOf(List<Entry> entries) {
         HashingStateMachine state = new HashingStateMachine();
         long nextOffset = 0;
         for (Entry entry : entries) {

@@ -1,5 +1,6 @@
 package io.millrace.partition.raft.log;
 
+import io.millrace.partition.raft.log.redo.RedoLog;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.storage.DiskReadException;
@@ -194,6 +195,11 @@ public final class SimulatedStorage implements Storage {
     /** Opens a real log on this storage, with deterministic segment salts. */
     public SegmentedLog openLog(LogSettings settings, OffsetReader offsets, LongSupplier salts) throws IOException {
         return SegmentedLog.open(this, settings, offsets, salts);
+    }
+
+    public SegmentedLog openLog(LogSettings settings, OffsetReader offsets, LongSupplier salts, RedoLog.Handle redo)
+            throws IOException {
+        return new SegmentedLog(this, settings, offsets, salts, redo);
     }
 
     /** Returns the total size of all files. */

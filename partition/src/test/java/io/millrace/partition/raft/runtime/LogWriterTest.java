@@ -9,6 +9,8 @@ import akka.actor.typed.ActorRef;
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.log.redo.RedoFixture;
+import io.millrace.partition.raft.log.redo.RedoLog;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
@@ -24,6 +26,7 @@ import java.util.OptionalLong;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,6 +41,7 @@ public class LogWriterTest {
     private final SimulatedStorage storage = new SimulatedStorage();
     private final TestProbe<LogWriter.Event> listener = KIT.createTestProbe();
     private long lastIndex;
+    private RedoLog.@Nullable Handle redoHandle;
     /** The writer blocks in opening its log until this future completes. */
     private CompletableFuture<Boolean> opening = CompletableFuture.completedFuture(true);
 
@@ -81,6 +85,62 @@ public class LogWriterTest {
         var writer = writer(FlushPolicy.COMMIT);
         assertThat(fsyncsFor(writer, EntryType.DATA)).isOne();
         assertThat(fsyncsFor(writer, EntryType.DATA)).isOne();
+    }
+
+    private RedoFixture useRedoLog() {
+        RedoFixture redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 20, new Random(1));
+        redoHandle = redo.handle("log");
+        return redo;
+    }
+
+    @Test
+    void entriesThatArriveDuringASharedAppendFormTheNextOne() throws InterruptedException {
+        RedoFixture redo = useRedoLog();
+        var writer = writer(FlushPolicy.COMMIT);
+        int flushes = storage.flushes();
+        writer.tell(write(1, OptionalLong.empty(), 1));
+        Runnable commit = redo.commits.take();
+        writer.tell(write(1, OptionalLong.empty(), 2));
+        writer.tell(write(1, OptionalLong.empty(), 3));
+        listener.expectNoMessage();
+
+        commit.run();
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(1, 1)));
+        redo.commits.take().run();
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(3, 1)));
+        assertThat(storage.flushes()).isEqualTo(flushes);
+    }
+
+    @Test
+    void failedSharedAppendIsFsyncedInItsSegment() throws InterruptedException {
+        RedoFixture redo = useRedoLog();
+        var writer = writer(FlushPolicy.COMMIT);
+        int flushes = storage.flushes();
+        redo.storage.failFlushAfter(0);
+        writer.tell(write(1, OptionalLong.empty(), 1));
+
+        redo.commits.take().run();
+
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(1, 1)));
+        assertThat(storage.flushes()).isEqualTo(flushes + 1);
+    }
+
+    @Test
+    void sharedAppendThatIsTruncatedKeepsItsOldEpoch() throws InterruptedException {
+        RedoFixture redo = useRedoLog();
+        var writer = writer(FlushPolicy.COMMIT);
+        writer.tell(write(1, OptionalLong.empty(), 1));
+        Runnable commit = redo.commits.take();
+
+        writer.tell(write(2, OptionalLong.of(1), 1));
+
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(1, 1)));
+        listener.expectNoMessage();
+        commit.run();
+        if (redo.storage.flushes() == 3) { // the first append and the two barriers
+            redo.commits.take().run();
+        }
+        listener.expectMessage(new LogWriter.Durable(2, new LogPosition(1, 2)));
     }
 
     /** Queues all commands while the writer is blocked, so that it finds them in its mailbox together. */
@@ -255,7 +315,8 @@ public class LogWriterTest {
 
         @Override
         public LogWriter.Opened create() throws IOException {
-            SegmentedLog log = SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets());
+            SegmentedLog log =
+                    SegmentedLog.openShared(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets(), redoHandle);
             return new LogWriter.Opened(log, true, Optional.empty());
         }
 

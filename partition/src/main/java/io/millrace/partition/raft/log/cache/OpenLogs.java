@@ -1,6 +1,7 @@
 package io.millrace.partition.raft.log.cache;
 
 import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.redo.RedoLog;
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.util.HashMap;
 import java.util.Map;
@@ -13,6 +14,21 @@ public final class OpenLogs {
     private final ConcurrentSkipListMap<String, OpenLog> logs = new ConcurrentSkipListMap<>();
     private final ReadAheadCache readAheadCache = new ReadAheadCache(ReadAheadCache.SLOTS);
     private final ValidatedSliceCache slices = new ValidatedSliceCache(ValidatedSliceCache.CAPACITY);
+
+    private final Optional<RedoLog> redoLog;
+
+    /** Creates an instance whose logs share no fsyncs. */
+    public OpenLogs() {
+        this.redoLog = Optional.empty();
+    }
+
+    public OpenLogs(RedoLog redoLog) {
+        this.redoLog = Optional.of(redoLog);
+    }
+
+    public Optional<RedoLog> redoLog() {
+        return redoLog;
+    }
 
     /** @param onCorruption receives a description of corruption found in the log; called from any thread */
     public record OpenLog(String replica, String topic, SegmentedLog log, Consumer<String> onCorruption) {}

@@ -6,6 +6,7 @@ import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +27,7 @@ public final class SegmentWriter {
     private static final byte[] ZEROS = new byte[ChannelFile.BLOCK_BYTES];
 
     private final StorageFile file;
+    private final SegmentFile fsyncs;
     private final Segment segment;
     private final byte[] header = new byte[EntryFrame.HEADER_BYTES];
 
@@ -51,6 +53,7 @@ public final class SegmentWriter {
      */
     public SegmentWriter(StorageFile file, Segment segment, long allocated) {
         this.file = file;
+        this.fsyncs = new SegmentFile(file);
         this.segment = segment;
         this.written = segment.end();
         this.previousEnd = written;
@@ -59,6 +62,10 @@ public final class SegmentWriter {
 
     public Segment segment() {
         return segment;
+    }
+
+    public SegmentFile file() {
+        return fsyncs;
     }
 
     /** Buffers a frame. {@link #writeBuffered} writes it to the file. */
@@ -140,6 +147,21 @@ public final class SegmentWriter {
         previousEnd = written;
     }
 
+    /**
+     * Writes the buffered frames and returns a copy of them. They must have fitted into one buffer. No space is
+     * preallocated, because no fsync follows.
+     */
+    public Payload writeBufferedAndCopy() throws IOException {
+        ByteBuffer staging = Objects.requireNonNull(buffer);
+        int start = (int) (written - bufferPosition);
+        byte[] frames = new byte[staging.position() - start];
+        staging.get(start, frames);
+        writeOut(staging);
+        discardBuffer();
+        previousEnd = written;
+        return Payload.wrap(frames);
+    }
+
     /** Discards the buffered frames and returns the buffer to the pool. Called after a failure. */
     public void discardBuffer() {
         ByteBuffer staging = buffer;
@@ -191,7 +213,7 @@ public final class SegmentWriter {
     }
 
     public void fsync() throws IOException {
-        file.flush();
+        fsyncs.flush();
     }
 
     /**
@@ -221,6 +243,6 @@ public final class SegmentWriter {
 
     public void close() throws IOException {
         discardBuffer();
-        file.close();
+        fsyncs.close();
     }
 }
