@@ -56,16 +56,18 @@ final class LogRecovery {
         // A killed process can leave file creations and deletions that are visible but not durable. A later crash would
         // undo them.
         storage.syncDirectory();
-        Optional<ResetIntent> interrupted = ResetIntent.readPending(storage);
+        List<String> files = storage.list();
+        Optional<ResetIntent> interrupted = ResetIntent.readPending(storage, files);
         if (interrupted.isPresent()) {
             return completeReset(interrupted.get());
         }
-        Optional<TruncationIntent> truncation = TruncationIntent.readPending(storage);
+        Optional<TruncationIntent> truncation = TruncationIntent.readPending(storage, files);
         if (truncation.isPresent()) {
             truncation.get().removeFiles(storage);
+            files = storage.list();
         }
-        List<SegmentHeader> headers = deleteSegmentsBeforeSnapshot(readHeaders(segmentFiles()));
-        deleteOrphanedIndexes(headers);
+        List<SegmentHeader> headers = deleteSegmentsBeforeSnapshot(readHeaders(segmentFiles(files)), files);
+        deleteOrphanedIndexes(headers, files);
         if (headers.isEmpty()) {
             SegmentWriter first = createSegment(LogPosition.ZERO, 0);
             return new Recovered(List.of(first.segment()), first, 0);
@@ -122,8 +124,10 @@ final class LogRecovery {
      * matches a segment boundary, and earlier segments are left over from an interrupted prefix truncation. Any other
      * snapshot is older or belongs to a reset that never started, and is deleted.
      */
-    private List<SegmentHeader> deleteSegmentsBeforeSnapshot(List<SegmentHeader> headers) throws IOException {
-        int start = SnapshotFile.names(storage).isEmpty() ? 0 : headers.size() - 1;
+    private List<SegmentHeader> deleteSegmentsBeforeSnapshot(List<SegmentHeader> headers, List<String> files)
+            throws IOException {
+        boolean hasSnapshots = files.stream().anyMatch(SnapshotFile::isFileName);
+        int start = hasSnapshots ? headers.size() - 1 : 0;
         while (start > 0 && !hasSnapshotAt(headers.get(start))) {
             start--;
         }
@@ -141,7 +145,9 @@ final class LogRecovery {
         if (at.index() > 0 && !hasSnapshotAt(kept.get(0))) {
             throw missingSnapshot(at);
         }
-        SnapshotFile.deleteAllExcept(storage, SnapshotFile.nameOf(at));
+        if (hasSnapshots) {
+            SnapshotFile.deleteAllExcept(storage, SnapshotFile.nameOf(at));
+        }
         return kept;
     }
 
@@ -166,11 +172,8 @@ final class LogRecovery {
         }
     }
 
-    private List<String> segmentFiles() throws IOException {
-        return storage.list().stream()
-                .filter(SegmentHeader::isFileName)
-                .sorted()
-                .toList();
+    private static List<String> segmentFiles(List<String> files) {
+        return files.stream().filter(SegmentHeader::isFileName).sorted().toList();
     }
 
     private List<SegmentHeader> readHeaders(List<String> names) throws IOException {
@@ -234,10 +237,10 @@ final class LogRecovery {
         }
     }
 
-    private void deleteOrphanedIndexes(List<SegmentHeader> headers) throws IOException {
+    private void deleteOrphanedIndexes(List<SegmentHeader> headers, List<String> files) throws IOException {
         Set<String> expected = new HashSet<>();
         headers.forEach(header -> expected.add(SegmentIndex.fileName(header.firstIndex())));
-        for (String name : storage.list()) {
+        for (String name : files) {
             if (SegmentIndex.isFileName(name) && !expected.contains(name)) {
                 storage.delete(name);
             }

@@ -5,6 +5,7 @@ import io.millrace.partition.raft.log.segment.SegmentIndex;
 import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.model.LogPosition;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 
 /** The intent to delete all entries and restart the log at a given position. */
@@ -18,7 +19,11 @@ record ResetIntent(LogPosition start, long nextOffset) {
         return equals(DELETION);
     }
 
-    static Optional<ResetIntent> readPending(Storage storage) throws IOException {
+    /** @param files the names of the files in the directory */
+    static Optional<ResetIntent> readPending(Storage storage, List<String> files) throws IOException {
+        if (!files.contains(FILE)) {
+            return Optional.empty();
+        }
         return IntentFile.read(storage, FILE, 3)
                 .map(values -> new ResetIntent(new LogPosition(values[0], values[1]), values[2]));
     }

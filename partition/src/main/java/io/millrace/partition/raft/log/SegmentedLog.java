@@ -128,10 +128,9 @@ public final class SegmentedLog implements Closeable {
 
     /** Returns whether the directory contains a log. A log whose deletion has started does not count. */
     public static boolean exists(Storage storage) throws IOException {
-        Optional<ResetIntent> reset = ResetIntent.readPending(storage);
-        return reset.isPresent()
-                ? !reset.get().isDeletion()
-                : storage.list().stream().anyMatch(SegmentHeader::isFileName);
+        List<String> files = storage.list();
+        Optional<ResetIntent> reset = ResetIntent.readPending(storage, files);
+        return reset.isPresent() ? !reset.get().isDeletion() : files.stream().anyMatch(SegmentHeader::isFileName);
     }
 
     /** Deletes the log, in any state, and its directory. The log must not be open. */

@@ -25,11 +25,15 @@ final class SnapshotFile {
         return SegmentHeader.digits(position.index()) + SUFFIX;
     }
 
+    static boolean isFileName(String name) {
+        return SegmentHeader.isNumbered(name, SUFFIX);
+    }
+
     /** Returns the names of all snapshot files, including incomplete ones, latest first. */
     static List<String> names(Storage storage) throws IOException {
         List<String> names = new ArrayList<>();
         for (String name : storage.list()) {
-            if (SegmentHeader.isNumbered(name, SUFFIX)) {
+            if (isFileName(name)) {
                 names.add(name);
             }
         }

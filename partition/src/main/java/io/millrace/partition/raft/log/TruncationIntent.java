@@ -4,6 +4,7 @@ import io.millrace.partition.raft.log.segment.SegmentHeader;
 import io.millrace.partition.raft.log.segment.SegmentIndex;
 import io.millrace.partition.raft.log.storage.Storage;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -14,7 +15,11 @@ import java.util.Optional;
 record TruncationIntent(long index) {
     private static final String FILE = "truncate.intent";
 
-    static Optional<TruncationIntent> readPending(Storage storage) throws IOException {
+    /** @param files the names of the files in the directory */
+    static Optional<TruncationIntent> readPending(Storage storage, List<String> files) throws IOException {
+        if (!files.contains(FILE)) {
+            return Optional.empty();
+        }
         return IntentFile.read(storage, FILE, 1).map(values -> new TruncationIntent(values[0]));
     }
 

@@ -8,7 +8,6 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.persistence.typed.PersistenceId;
-import akka.persistence.typed.RecoveryCompleted;
 import akka.persistence.typed.RecoveryFailed;
 import akka.persistence.typed.SnapshotSelectionCriteria;
 import akka.persistence.typed.javadsl.CommandHandler;
@@ -200,8 +199,6 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     @Override
     public SignalHandler<PersistedHardState> signalHandler() {
         return newSignalHandlerBuilder()
-                .onSignal(RecoveryCompleted.instance(), state -> actor.getLog()
-                        .debug("{} recovered {}", group.id(), state))
                 .onSignal(
                         RecoveryFailed.class,
                         (state, failed) ->

@@ -24,7 +24,9 @@ public final class FileStorage implements Storage {
         while (!Files.isDirectory(existing) && existing.getParent() != null) {
             existing = existing.getParent();
         }
-        Files.createDirectories(absolute);
+        if (!existing.equals(absolute)) {
+            Files.createDirectories(absolute);
+        }
         // A new directory is an entry in its parent, and can be lost in a crash unless the parent is synced.
         for (Path created = absolute;
                 !created.equals(existing) && created.getParent() != null;
