@@ -156,6 +156,7 @@ final class ApiWiring {
         Stream<Capacity> ofApis = Stream.of(
                 apis.responseMemory().capacity(),
                 apis.fetch().capacity(),
+                apis.leaderReads().capacity(),
                 apis.consume().capacity(),
                 apis.queues().streams().capacity(),
                 apis.traces().capacity(),

@@ -41,6 +41,11 @@ final class CachedPartition {
     /** While these offsets are current, the watcher is registered with the route's leader. */
     private PublishedOffsets.@Nullable Offsets watched;
 
+    // The offsets in the latest response that had this partition. They are -1 at first and after an error.
+    private long sentLogStartOffset = -1;
+    private long sentHighWatermark = -1;
+    private long sentLastStableOffset = -1;
+
     CachedPartition(FetchSession.Key key, Runnable watcher) {
         this.key = key;
         this.watcher = watcher;
@@ -84,6 +89,18 @@ final class CachedPartition {
         }
         watched = idleAt;
         return published().watch(idleOffsets(), watcher);
+    }
+
+    boolean wereSent(long logStartOffset, long highWatermark, long lastStableOffset) {
+        return logStartOffset == sentLogStartOffset
+                && highWatermark == sentHighWatermark
+                && lastStableOffset == sentLastStableOffset;
+    }
+
+    void onSent(LeaderReadApi.PartitionRecords records) {
+        sentLogStartOffset = records.logStartOffset();
+        sentHighWatermark = records.highWatermark();
+        sentLastStableOffset = records.lastStableOffset();
     }
 
     private PublishedOffsets published() {

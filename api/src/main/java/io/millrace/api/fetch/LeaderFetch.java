@@ -338,8 +338,10 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         for (CachedPartition partition : session.partitions()) {
             int index = partition.isRead ? Objects.requireNonNull(indexes.get(partition)) : outcomes.size();
             if (index >= outcomes.size()) { // The partition was idle until the reads finished.
-                partitions.add(
-                        records(partition, fetched(LogSlice.EMPTY, partition.idleOffsets()), OptionalInt.empty()));
+                PublishedOffsets.Offsets at = partition.idleOffsets();
+                if (!partition.wereSent(at.logStartOffset(), at.highWatermark(), at.lastStableOffset())) {
+                    partitions.add(records(partition, fetched(LogSlice.EMPTY, at), OptionalInt.empty()));
+                }
                 continue;
             }
             MultiPartitionFetch.Outcome outcome = outcomes.get(index);
@@ -355,7 +357,12 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                     || size <= Math.min(budget - total, outcome.spec().maxBytes());
             total += fits ? size : 0;
             OptionalInt preferred = size == 0 ? partition.route().selection().preferred() : OptionalInt.empty();
-            partitions.add(records(partition, fits ? fetched : fetched.withoutBatches(), preferred));
+            if ((fits && size > 0)
+                    || preferred.isPresent()
+                    || !partition.wereSent(
+                            fetched.logStartOffset(), fetched.highWatermark(), fetched.lastStableOffset())) {
+                partitions.add(records(partition, fits ? fetched : fetched.withoutBatches(), preferred));
+            }
         }
         reservation.resize(total + (long) partitions.size() * PARTITION_OVERHEAD_BYTES);
         return new LeaderReadApi.Fetched(partitions, total, 0);

@@ -7,6 +7,7 @@ import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.ExceptionMapper;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionTarget;
@@ -80,6 +81,7 @@ public final class LeaderReadApi {
     /**
      * The result of a fetch.
      *
+     * @param partitions those that have changed since the session's previous response, in the session's order
      * @param sizeBytes the size of all batches
      * @param throttleMillis how long the fetch has waited for the caller's quota
      */
@@ -116,6 +118,11 @@ public final class LeaderReadApi {
         static final Found NONE = new Found(-1, -1, -1, null);
     }
 
+    /** A partition of a session takes about 500 bytes, so all sessions take about 3% of the heap. */
+    private static final int HEAP_BYTES_PER_SESSION_PARTITION = 16 << 10;
+
+    private final Capacity sessionPartitions = new Capacity(
+            "fetch_session_partitions", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SESSION_PARTITION);
     private final AccessControl access;
     private final TopicLookup topics;
     private final ReplicaSelector replicas;
@@ -145,12 +152,23 @@ public final class LeaderReadApi {
                 OptionalInt.of(replicas.leaders().broker()), partitionBytesMax, errors, executor);
     }
 
+    public Capacity capacity() {
+        return sessionPartitions;
+    }
+
+    /** Creates an empty session, which only this caller may use. The listener must close it. */
+    public FetchSession newSession(RequestContext caller) {
+        return new FetchSession(sessionPartitions, access.owner(caller));
+    }
+
     /**
      * Fetches from any number of partitions. The response is charged to the context's account until its {@code onSent}
      * is called.
      */
     public CompletionStage<OutboundResponse<Fetched>> fetch(
             FetchSession session, Options options, ReadContext context) {
+        context.caller().session().checkValid();
+        session.revalidate(topics.metadata(), replicas.leaders().leaders().changes());
         ReadLimits limits = new ReadLimits(
                 Math.max(1, Math.min(options.maxBytes(), ReadLimits.TOTAL_BYTES_MAX)),
                 options.minBytes(),

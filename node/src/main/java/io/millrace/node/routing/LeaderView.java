@@ -7,12 +7,19 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** A thread-safe view of the leaders that a {@link LeaderDirectory} knows. */
 public final class LeaderView {
     private final Map<PartitionKey, Leader> leaders = new ConcurrentHashMap<>();
 
     private volatile OptionalLong lastLossNanos = OptionalLong.empty();
+    private final AtomicLong changes = new AtomicLong();
+
+    /** Returns a number that grows after each change of a leader or of its in-sync replicas. */
+    public long changes() {
+        return changes.get();
+    }
 
     public Optional<Leader> leaderOf(PartitionKey partition) {
         return Optional.ofNullable(leaders.get(partition));
@@ -31,6 +38,7 @@ public final class LeaderView {
 
     /** Records that the directory has changed the partition's entry. */
     void onChanged(PartitionKey partition) {
+        changes.incrementAndGet();
         if (leaderOf(partition).filter(leader -> leader.readyRef() == null).isPresent()) {
             lastLossNanos = OptionalLong.of(System.nanoTime());
         }

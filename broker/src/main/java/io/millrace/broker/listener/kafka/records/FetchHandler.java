@@ -4,6 +4,7 @@ import io.millrace.api.fetch.FetchSession;
 import io.millrace.api.fetch.LeaderReadApi;
 import io.millrace.api.fetch.LeaderReadApi.PartitionRecords;
 import io.millrace.api.fetch.LeaderReadApi.Source;
+import io.millrace.broker.listener.kafka.request.ConnectionState;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.node.error.ApiError;
@@ -23,9 +24,11 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227).
+ * The handler of Fetch. A fetch session (KIP-227) belongs to its connection, which has one principal and one fetch in
+ * flight. After a reconnect, the client gets FETCH_SESSION_ID_NOT_FOUND and sends a full fetch, as after an eviction.
  */
 final class FetchHandler {
     /** See {@link ThrottleTime}. */
@@ -39,6 +42,19 @@ final class FetchHandler {
 
     /** From this version, an error names the leader and its address, which saves a Metadata request (KIP-951). */
     private static final int LEADER_HINT_VERSION = 16;
+
+    // These two epochs mean a full fetch. The first also asks for a session.
+    private static final int INITIAL_EPOCH = 0;
+    private static final int FINAL_EPOCH = -1;
+
+    /** The session of a connection, and the epoch that its next request must have. */
+    private record OpenSession(int id, int epoch, boolean usesTopicIds, FetchSession partitions)
+            implements ConnectionState.CloseListener {
+        @Override
+        public void onClosed() {
+            partitions.close();
+        }
+    }
 
     private final LeaderReadApi api;
     private final PartitionRouting routing;
@@ -54,27 +70,80 @@ final class FetchHandler {
     }
 
     CompletionStage<FetchResponseData> fetch(FetchRequestData data, KafkaRequest request) {
-        FetchResponseData response = new FetchResponseData();
-        if (data.sessionEpoch() != 0 && data.sessionEpoch() != -1) { // These two epochs mean a full fetch.
-            return CompletableFuture.completedFuture(response.setErrorCode(Errors.FETCH_SESSION_ID_NOT_FOUND.code()));
+        OpenSession open = request.connectionState().get(OpenSession.class);
+        if (data.sessionEpoch() == INITIAL_EPOCH || data.sessionEpoch() == FINAL_EPOCH) {
+            if (open != null && (open.id() == data.sessionId() || data.sessionEpoch() == INITIAL_EPOCH)) {
+                close(open, request);
+            }
+            return fullFetch(data, request);
+        } else if (open == null || open.id() != data.sessionId()) {
+            return empty(Errors.FETCH_SESSION_ID_NOT_FOUND);
+        } else if (open.epoch() != data.sessionEpoch()) {
+            return empty(Errors.INVALID_FETCH_SESSION_EPOCH);
+        } else if (open.usesTopicIds() != (request.version() >= TOPIC_IDS_VERSION)) {
+            return empty(Errors.FETCH_SESSION_TOPIC_ID_ERROR);
         }
-        FetchSession session = new FetchSession();
+        return incrementalFetch(open, data, request);
+    }
+
+    private CompletionStage<FetchResponseData> fullFetch(FetchRequestData data, KafkaRequest request) {
+        FetchSession session = api.newSession(request.context());
+        putPartitions(session, data);
+        if (data.sessionEpoch() == INITIAL_EPOCH && session.tryRetain()) {
+            return fetchInSession(ThreadLocalRandom.current().nextInt(1, Integer.MAX_VALUE), session, data, request);
+        }
+        var read = read(session, data, request).whenComplete((fetched, thrown) -> session.close());
+        return respond(read, data, new FetchResponseData(), request);
+    }
+
+    private CompletionStage<FetchResponseData> incrementalFetch(
+            OpenSession open, FetchRequestData data, KafkaRequest request) {
+        FetchSession session = open.partitions();
+        putPartitions(session, data);
+        boolean fits = session.tryRetain();
+        for (var topic : data.forgottenTopicsData()) {
+            topic.partitions().forEach(partition -> session.remove(key(topic.topic(), topic.topicId(), partition)));
+        }
+        if (!fits || session.size() == 0) {
+            close(open, request);
+            return empty(fits ? Errors.NONE : Errors.FETCH_SESSION_ID_NOT_FOUND);
+        }
+        return fetchInSession(open.id(), session, data, request);
+    }
+
+    private CompletionStage<FetchResponseData> fetchInSession(
+            int id, FetchSession session, FetchRequestData data, KafkaRequest request) {
+        int nextEpoch = data.sessionEpoch() % Integer.MAX_VALUE + 1;
+        request.connectionState().put(new OpenSession(id, nextEpoch, request.version() >= TOPIC_IDS_VERSION, session));
+        var read = read(session, data, request).thenApply(fetched -> {
+            session.onResponse(fetched);
+            return fetched;
+        });
+        return respond(read, data, new FetchResponseData().setSessionId(id), request);
+    }
+
+    private static void close(OpenSession open, KafkaRequest request) {
+        request.connectionState().remove(OpenSession.class);
+        open.partitions().close();
+    }
+
+    private static CompletionStage<FetchResponseData> empty(Errors error) {
+        return CompletableFuture.completedFuture(new FetchResponseData().setErrorCode(error.code()));
+    }
+
+    /** As in Kafka, the last entry for a partition applies. */
+    private static void putPartitions(FetchSession session, FetchRequestData data) {
         for (FetchTopic topic : data.topics()) {
-            UUID id = new UUID(
-                    topic.topicId().getMostSignificantBits(), topic.topicId().getLeastSignificantBits());
-            for (FetchPartition at : topic.partitions()) { // As in Kafka, the last entry for a partition applies.
-                session.put(
-                        new FetchSession.Key(topic.topic(), id, at.partition()),
-                        at.currentLeaderEpoch(),
-                        at.fetchOffset(),
-                        at.partitionMaxBytes());
+            for (FetchPartition at : topic.partitions()) {
+                FetchSession.Key key = key(topic.topic(), topic.topicId(), at.partition());
+                session.put(key, at.currentLeaderEpoch(), at.fetchOffset(), at.partitionMaxBytes());
             }
         }
-        return respond(
-                read(session, data, request).whenComplete((fetched, thrown) -> session.close()),
-                data,
-                response,
-                request);
+    }
+
+    private static FetchSession.Key key(String topic, Uuid id, int partition) {
+        return new FetchSession.Key(
+                topic, new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits()), partition);
     }
 
     /** Replicas use Raft, so a fetch that claims to come from one is refused. Version 15 moved the id (KIP-903). */

@@ -19,6 +19,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiFunction;
 import java.util.stream.IntStream;
 import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.header.Header;
@@ -238,6 +239,55 @@ class RecordsDifferentialTest extends DifferentialTest {
             }
             endOfEpoch(side, topic, 0, -1, -1).compare("no epoch");
             endOfEpoch(side, topic, 0, epoch + 1, -1).compare("future epoch");
+        });
+    }
+
+    @Test
+    void incrementalFetches() throws Exception {
+        compare(side -> {
+            Topic topic = side.createTopic("a", 3);
+            int version = Math.max(7, side.version(ApiKeys.FETCH));
+            int id = fetch(side, topic, at(0, 0, MIB), at(1, 0, MIB))
+                    .version(version)
+                    .with("{sessionEpoch: 0}")
+                    .compare("full")
+                    .get("sessionId")
+                    .asInt();
+            BiFunction<Integer, Side.Call, Side.Call> next = (epoch, call) ->
+                    call.version(version).with("{sessionId: ?, sessionEpoch: ?, maxBytes: 1}", id, epoch);
+            next.apply(1, fetch(side, topic)).compare("unchanged");
+            next.apply(1, fetch(side, topic)).compare("old epoch");
+            next.apply(2, fetch(side, topic)).version(version < 13 ? 13 : 12).compare("names and ids");
+            for (int i = 0; i < 4; i++) {
+                side.produce(topic, i % 2, plain("a")).get();
+            }
+            next.apply(2, fetch(side, topic)).compare("new records");
+            next.apply(3, fetch(side, topic, at(0, 1, MIB))).compare("rotated");
+            next.apply(4, fetch(side, topic, at(0, 2, MIB), at(1, 9, MIB), at(2, 0, MIB)))
+                    .compare("added");
+            next.apply(5, fetch(side, topic)).compare("repeated error");
+            delete(side, topic, 0, 1).get();
+            next.apply(6, fetch(side, topic, at(1, 2, MIB))).compare("recovered and truncated");
+            String forget = "{forgottenTopicsData: [{topic: ?, topicId: ?, partitions: ?}]}";
+            side.produce(topic, 2, plain("a")).get();
+            next.apply(7, fetch(side, topic))
+                    .with(forget, topic.name(), topic.id(), List.of(2))
+                    .compare("forgotten");
+            next.apply(8, fetch(side, topic))
+                    .with(forget, topic.name(), topic.id(), List.of(0, 1))
+                    .compare("all forgotten");
+            next.apply(9, fetch(side, topic)).compare("ended");
+
+            JsonNode other =
+                    next.apply(0, fetch(side, topic, at(0, 2, MIB))).get().get("sessionId");
+            next.apply(1, fetch(side, topic))
+                    .with("{sessionId: ?}", other)
+                    .on("other")
+                    .compare("session on another connection", response -> response.get("errorCode"));
+            next.apply(-1, fetch(side, topic, at(0, 2, MIB)))
+                    .with("{sessionId: ?}", other)
+                    .compare("closing");
+            next.apply(1, fetch(side, topic)).with("{sessionId: ?}", other).compare("closed");
         });
     }
 

@@ -97,6 +97,8 @@ final class Transcript {
             text = alias(text);
         } else if (!NO_VALUE.contains(text) && OPAQUE.matcher(field).matches()) {
             text = "set";
+        } else if (field.equals("sessionId") && !text.equals("0")) {
+            text = alias("session " + text);
         }
         return result.textNode(text.replace(namePrefix, ""));
     }

@@ -8,6 +8,7 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.describe;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.endOfEpoch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.fetch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.first;
+import static io.millrace.broker.listener.kafka.records.RecordRequests.inSession;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.listOffset;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.partitions;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.produce;
@@ -147,7 +148,9 @@ class KafkaLeaderChangeTest {
             FetchRequestData poll = fetch(topic, at(0, 1).setCurrentLeaderEpoch(before.leaderEpoch()))
                     .setMaxWaitMs(600_000);
             poll.topics().get(0).setTopicId(describe(old, topic).topicId());
-            var waiting = old.send(poll, 17);
+            int session = old.call(poll.duplicate().setMaxWaitMs(0).setSessionEpoch(0), 17, FetchResponseData.class)
+                    .sessionId();
+            var waiting = old.send(inSession(session, 1, fetch(topic)), 17);
 
             MetadataResponsePartition after = transfer(topic, before);
 

@@ -8,6 +8,7 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.edited;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.endOfEpoch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.fetch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.first;
+import static io.millrace.broker.listener.kafka.records.RecordRequests.inSession;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.listOffset;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.metadata;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.partitions;
@@ -61,18 +62,7 @@ class KafkaRecordsAuthorizationTest {
             InitProducerIdRequestData init = new InitProducerIdRequestData().setTransactionalId(null);
             assertThat(alice.call(init, 5, InitProducerIdResponseData.class).errorCode())
                     .isEqualTo(Errors.CLUSTER_AUTHORIZATION_FAILED.code());
-            Acl rule = new Acl(
-                    Principal.user("alice"),
-                    Acl.ANY,
-                    Operation.WRITE,
-                    Acl.Permission.ALLOW,
-                    Resource.Type.TOPIC,
-                    granted,
-                    Acl.PatternType.LITERAL);
-            var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
-                    .createAcls(CreateAclsRequest.newBuilder()
-                            .addAcls(AclConversions.toProto(rule))
-                            .build());
+            addRule(broker, granted, Operation.WRITE, Acl.Permission.ALLOW);
 
             assertThat(alice.call(init, 5, InitProducerIdResponseData.class).errorCode())
                     .isZero();
@@ -137,6 +127,32 @@ class KafkaRecordsAuthorizationTest {
                 assertThat(alice.call(byId, 13, ProduceResponseData.class).toString())
                         .doesNotContain(secret);
             }
+
+            addRule(broker, granted, Operation.READ, Acl.Permission.ALLOW);
+            var full = alice.call(fetch(granted, at(0, 1)).setSessionEpoch(0), 12, FetchResponseData.class);
+            assertThat(partitions(full).get(0).errorCode()).isZero();
+            addRule(broker, granted, Operation.READ, Acl.Permission.DENY);
+            assertThat(partitions(alice.call(
+                                    inSession(full.sessionId(), 1, fetch(granted)), 12, FetchResponseData.class))
+                            .get(0)
+                            .errorCode())
+                    .as("an idle partition of a session")
+                    .isEqualTo(denied);
         }
+    }
+
+    private static void addRule(TestBroker broker, String topic, Operation operation, Acl.Permission permission) {
+        Acl rule = new Acl(
+                Principal.user("alice"),
+                Acl.ANY,
+                operation,
+                permission,
+                Resource.Type.TOPIC,
+                topic,
+                Acl.PatternType.LITERAL);
+        var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
+                .createAcls(CreateAclsRequest.newBuilder()
+                        .addAcls(AclConversions.toProto(rule))
+                        .build());
     }
 }

@@ -9,6 +9,7 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.describe;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.edited;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.fetch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.first;
+import static io.millrace.broker.listener.kafka.records.RecordRequests.inSession;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.listOffset;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.metadata;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.partitions;
@@ -405,6 +406,59 @@ class KafkaRecordsTest {
                         .mapToDouble(line -> Double.parseDouble(line.substring(sample.length())))
                         .sum())
                 .isOne();
+    }
+
+    @Test
+    @Timeout(50)
+    void sessionMissesNoWriteAndReturnsOnlyItsPartition() throws Exception {
+        String topic = topic(3);
+        for (int i = 0; i < 3; i++) {
+            write(topic, i, batch("a"));
+        }
+        try (KafkaTestClient consumer = new KafkaTestClient(broker.clientPort())) {
+            int id = consumer.call(
+                            fetch(topic, at(0, 1), at(1, 1), at(2, 1)).setSessionEpoch(0), 12, FetchResponseData.class)
+                    .sessionId();
+            FetchPartition moved = at(0, 1);
+            for (int epoch = 1; epoch < 100; epoch++) {
+                var waiting = consumer.send(inSession(id, epoch, fetch(topic, moved)), 12);
+                moved = at(epoch % 3, write(topic, epoch % 3, batch("b")).baseOffset() + 1);
+                List<PartitionData> changed = partitions(consumer.receive(waiting, FetchResponseData.class));
+                assertThat(changed).extracting(PartitionData::partitionIndex).containsExactly(epoch % 3);
+                assertThat(batches(changed.get(0))).hasSize(1);
+            }
+            var unused = consumer.send(inSession(id, 100, fetch(topic, moved)), 12);
+            assertThat(hasFetchSessions()).isTrue();
+        }
+        while (hasFetchSessions()) { // The disconnect ends the wait and the session.
+            Thread.onSpinWait();
+        }
+    }
+
+    private static boolean hasFetchSessions() throws Exception {
+        return !broker.http("/metrics").body().contains("capacity_used{capacity=\"fetch_session_partitions\"} 0.0");
+    }
+
+    @Test
+    void sessionDoesNotFollowATopicNameToANewId() throws IOException {
+        String topic = topic(1);
+        write(topic, 0, batch("a"));
+        FetchRequestData full = fetch(topic, at(0, 1)).setSessionEpoch(0);
+        full.topics().get(0).setTopicId(describe(client, topic).topicId());
+        int id = client.call(full, 13, FetchResponseData.class).sessionId();
+
+        var admin = AdminServiceGrpc.newBlockingStub(broker.channel());
+        var unused =
+                admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build());
+        var unusedTopic = admin.createTopic(CreateTopicRequest.newBuilder()
+                .setName(topic)
+                .setPartitions(1)
+                .setReplicationFactor(1)
+                .build());
+
+        assertThat(partitions(client.call(inSession(id, 1, fetch(topic)), 13, FetchResponseData.class)))
+                .extracting(PartitionData::errorCode)
+                .containsExactly(Errors.UNKNOWN_TOPIC_ID.code());
     }
 
     @Test

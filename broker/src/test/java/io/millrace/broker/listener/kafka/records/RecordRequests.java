@@ -119,6 +119,11 @@ public final class RecordRequests {
                 .setTopics(List.of(new FetchTopic().setTopic(topic).setPartitions(List.of(partitions))));
     }
 
+    /** Makes a request an incremental fetch that waits for as long as the broker allows. */
+    static FetchRequestData inSession(int id, int epoch, FetchRequestData request) {
+        return request.setSessionId(id).setSessionEpoch(epoch).setMaxWaitMs(600_000);
+    }
+
     static List<PartitionData> partitions(FetchResponseData response) {
         return response.responses().get(0).partitions();
     }
