@@ -149,9 +149,21 @@ public sealed interface PartitionRequest {
      *
      * @param waitUntilMillis the end of the wait on the router's clock, so that a retry does not restart it
      * @param slicedBytesMax as in {@link PartitionCommand.Fetch}
+     * @param endOffset as in {@link PartitionCommand.Fetch}
      */
-    record Fetch(long offset, int maxBytes, int minBytes, long waitUntilMillis, ReadMode mode, int slicedBytesMax)
+    record Fetch(
+            long offset,
+            int maxBytes,
+            int minBytes,
+            long waitUntilMillis,
+            ReadMode mode,
+            int slicedBytesMax,
+            long endOffset)
             implements PartitionRequest {
+        public Fetch(long offset, int maxBytes, int minBytes, long waitUntilMillis, ReadMode mode, int slicedBytesMax) {
+            this(offset, maxBytes, minBytes, waitUntilMillis, mode, slicedBytesMax, Long.MAX_VALUE);
+        }
+
         public Fetch(long offset, int maxBytes, int minBytes, long waitUntilMillis, ReadMode mode) {
             this(offset, maxBytes, minBytes, waitUntilMillis, mode, 0);
         }
@@ -160,15 +172,17 @@ public sealed interface PartitionRequest {
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
             long wait = Math.max(0, waitUntilMillis - nowMillis);
             return new PartitionCommand.Fetch(
-                    requestId, offset, maxBytes, minBytes, wait, mode, slicedBytesMax, replyTo);
+                    requestId, offset, maxBytes, minBytes, wait, mode, slicedBytesMax, endOffset, replyTo);
         }
 
         public Fetch withMaxBytes(int bytes) {
-            return bytes == maxBytes ? this : new Fetch(offset, bytes, minBytes, waitUntilMillis, mode, slicedBytesMax);
+            return bytes == maxBytes
+                    ? this
+                    : new Fetch(offset, bytes, minBytes, waitUntilMillis, mode, slicedBytesMax, endOffset);
         }
 
         public Fetch withoutWait() {
-            return new Fetch(offset, maxBytes, minBytes, 0, mode, slicedBytesMax);
+            return new Fetch(offset, maxBytes, minBytes, 0, mode, slicedBytesMax, endOffset);
         }
 
         @Override

@@ -103,6 +103,38 @@ final class LogReader {
         return remaining;
     }
 
+    /** See {@link SegmentedLog#readRange}. It finds and reads the entries in one pass. */
+    List<Entry> readRange(long offset, long endOffset, long toInclusive, int maxBytes) throws IOException {
+        return readConsistently(current.get().firstIndex(), view -> {
+            if (offset >= view.nextOffset()) {
+                return List.of();
+            }
+            int number = segmentOfOffset(view, offset);
+            Segment segment = view.segments().get(number);
+            long until = Math.min(toInclusive, view.lastIndexOf(number));
+            return readSegment(segment, (file, sparse) -> {
+                FrameReader frames = seek(segment, file, sparse, offset, view.lastIndexOf(number));
+                if (frames.index() > until) {
+                    return List.of();
+                }
+                Entry first = frames.entry();
+                List<Entry> found = new ArrayList<>(List.of(first));
+                long remaining = maxBytes - (offsets.baseOffset(first.payload()) < offset ? 0L : frames.payloadBytes());
+                while (frames.index() < until && frames.nextOffset() < endOffset) {
+                    frames.advance();
+                    require(segment, frames, frames.readHeader() && !frames.isFlushMarker());
+                    remaining -= frames.payloadBytes();
+                    if (remaining < 0) {
+                        break;
+                    }
+                    require(segment, frames, frames.readBody());
+                    found.add(frames.entry());
+                }
+                return found;
+            });
+        });
+    }
+
     long nextOffsetAt(long index) throws IOException {
         return readConsistently(index + 1, view -> {
             if (index == view.last().index()) {
@@ -126,29 +158,39 @@ final class LogReader {
 
     long indexOfOffset(long offset) throws IOException {
         return readConsistently(current.get().firstIndex(), view -> {
-            if (offset >= view.nextOffset()) {
-                throw new IllegalArgumentException(
-                        "offset " + offset + " is not in the log, whose next offset is " + view.nextOffset());
-            }
-            if (offset < view.logStartOffset()) {
-                throw new EntriesUnavailableException(
-                        "Offset " + offset + " has been deleted; the log starts at " + view.logStartOffset());
-            }
-            int number = view.segmentOfOffset(offset);
+            int number = segmentOfOffset(view, offset);
             Segment segment = view.segments().get(number);
-            return readSegment(segment, (file, sparse) -> {
-                int slot = sparse.floorOfOffset(offset);
-                FrameReader frames = framesAt(segment, file, sparse, slot, settings.indexIntervalBytes());
-                while (frames.index() <= view.lastIndexOf(number)) {
-                    require(segment, frames, frames.readHeader() && frames.readBody() && !frames.isFlushMarker());
-                    if (frames.nextOffset() > offset) {
-                        return frames.index();
-                    }
-                    frames.advance();
-                }
-                throw corrupted(segment, frames, "no entry contains offset " + offset);
-            });
+            long last = view.lastIndexOf(number);
+            return readSegment(segment, (file, sparse) -> seek(segment, file, sparse, offset, last)
+                    .index());
         });
+    }
+
+    private static int segmentOfOffset(LogView view, long offset) throws EntriesUnavailableException {
+        if (offset >= view.nextOffset()) {
+            throw new IllegalArgumentException(
+                    "offset " + offset + " is not in the log, whose next offset is " + view.nextOffset());
+        }
+        if (offset < view.logStartOffset()) {
+            throw new EntriesUnavailableException(
+                    "Offset " + offset + " has been deleted; the log starts at " + view.logStartOffset());
+        }
+        return view.segmentOfOffset(offset);
+    }
+
+    /** Returns a reader that has read the entry with this offset. */
+    private FrameReader seek(Segment segment, StorageFile file, SparseIndex sparse, long offset, long lastIndex)
+            throws IOException {
+        int slot = sparse.floorOfOffset(offset);
+        FrameReader frames = framesAt(segment, file, sparse, slot, settings.indexIntervalBytes());
+        while (frames.index() <= lastIndex) {
+            require(segment, frames, frames.readHeader() && frames.readBody() && !frames.isFlushMarker());
+            if (frames.nextOffset() > offset) {
+                return frames;
+            }
+            frames.advance();
+        }
+        throw corrupted(segment, frames, "no entry contains offset " + offset);
     }
 
     /**

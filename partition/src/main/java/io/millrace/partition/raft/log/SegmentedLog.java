@@ -349,6 +349,16 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
+     * Reads the entries with a range of offsets, up to the end of a segment. Throws as {@link #read} does.
+     *
+     * @param maxBytes as in {@link #read}, except that an entry that starts before the range does not count
+     */
+    public List<Entry> readRange(long offset, long endOffset, long toInclusive, int maxBytes) throws IOException {
+        checkOpen();
+        return reader.readRange(offset, endOffset, toInclusive, maxBytes);
+    }
+
+    /**
      * Returns the offset after the last record up to the given index, which must be at least {@code start().index()}.
      */
     public long nextOffsetAt(long index) throws IOException {

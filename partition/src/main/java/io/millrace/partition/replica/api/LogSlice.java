@@ -58,6 +58,11 @@ public final class LogSlice {
      * @param maxBytes the size limit; at least one batch is returned even if it is larger
      */
     public static LogSlice from(List<Entry> entries, long offset, int maxBytes) {
+        return from(entries, offset, Long.MAX_VALUE, maxBytes);
+    }
+
+    /** Also ends before a batch that starts at or above {@code endOffset}, unless that is the first one. */
+    public static LogSlice from(List<Entry> entries, long offset, long endOffset, int maxBytes) {
         List<Payload> chunks = new ArrayList<>(entries.size());
         int total = 0;
         for (Entry entry : entries) {
@@ -73,7 +78,7 @@ public final class LogSlice {
                     continue;
                 }
                 int size = batch.sizeInBytes();
-                if (total > 0 && total + size > maxBytes) {
+                if (total > 0 && (total + size > maxBytes || batch.baseOffset() >= endOffset)) {
                     full = true;
                     break;
                 }

@@ -87,6 +87,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param zeroCopyBytesMax the size limit for a zero-copy reply ({@link LogSlice#files()}). It replaces
      *     {@code maxBytes}, which depends on available memory. 0 disables zero-copy, as required for requests from
      *     other brokers.
+     * @param endOffset a hint that the caller needs no records from this offset on, which also disables read-ahead.
+     *     {@link Long#MAX_VALUE} for a sequential reader.
      */
     record Fetch(
             long requestId,
@@ -96,8 +98,21 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             long maxWaitMillis,
             ReadMode mode,
             int zeroCopyBytesMax,
+            long endOffset,
             ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
+        public Fetch(
+                long requestId,
+                long offset,
+                int maxBytes,
+                int minBytes,
+                long maxWaitMillis,
+                ReadMode mode,
+                int zeroCopyBytesMax,
+                ActorRef<PartitionReply> replyTo) {
+            this(requestId, offset, maxBytes, minBytes, maxWaitMillis, mode, zeroCopyBytesMax, Long.MAX_VALUE, replyTo);
+        }
+
         public Fetch(
                 long requestId,
                 long offset,

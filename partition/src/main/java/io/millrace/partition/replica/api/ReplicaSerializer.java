@@ -34,7 +34,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String PRODUCE_IMPORTED = "pi";
     private static final String DESCRIBE_PRODUCERS = "dp";
     private static final String PRODUCERS = "rdp";
-    private static final String FETCH = "f2";
+    private static final String FETCH = "f3";
     private static final String CANCEL_FETCH = "fa";
     private static final String GET_OFFSETS = "o2";
     private static final String DELETE_RECORDS = "d";
@@ -195,7 +195,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (message instanceof PartitionCommand.Fetch fetch) {
             to.putLong(fetch.requestId()).putLong(fetch.offset()).putInt(fetch.maxBytes());
             to.putInt(fetch.minBytes()).putLong(fetch.maxWaitMillis());
-            to.put(fetch.mode().code());
+            to.put(fetch.mode().code()).putLong(fetch.endOffset());
             putRef(to, fetch.replyTo());
         } else if (message instanceof PartitionCommand.CancelFetch cancel) {
             to.putLong(cancel.requestId());
@@ -322,6 +322,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                         from.getInt(),
                         from.getLong(),
                         ReadMode.ofCode(from.get()),
+                        0,
+                        from.getLong(),
                         getRef(from));
             }
             case CANCEL_FETCH -> {

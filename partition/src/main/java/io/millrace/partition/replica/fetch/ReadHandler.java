@@ -432,9 +432,11 @@ public final class ReadHandler {
     }
 
     private void readEntries(Fetch fetch) {
-        var entries = replica.log()
-                .readFromOffset(fetch.offset(), replica.offsets().commitIndex(), maxBytes(fetch))
-                .toCompletableFuture();
+        long toIndex = replica.offsets().commitIndex();
+        var started = fetch.endOffset() == Long.MAX_VALUE
+                ? replica.log().readFromOffset(fetch.offset(), toIndex, maxBytes(fetch))
+                : replica.log().readRange(fetch.offset(), fetch.endOffset(), toIndex, maxBytes(fetch));
+        var entries = started.toCompletableFuture();
         if (entries.isDone() && !entries.isCompletedExceptionally()) {
             onFetchRead(new FetchRead(fetch, entries.join(), null));
         } else {
@@ -448,7 +450,7 @@ public final class ReadHandler {
         if (read.failure() == null) {
             filterAndRespond(
                     fetch,
-                    LogSlice.from(read.entries(), fetch.offset(), maxBytes(fetch)),
+                    LogSlice.from(read.entries(), fetch.offset(), fetch.endOffset(), maxBytes(fetch)),
                     replica.log().compactedEndOffset());
         } else if (fetch.offset()
                 < Math.max(replica.logStartOffset(), replica.log().compactedEndOffset())) {

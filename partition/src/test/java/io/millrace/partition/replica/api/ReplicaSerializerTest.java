@@ -64,7 +64,7 @@ class ReplicaSerializerTest {
                 new PartitionReply.Produced(1, 2, 3, false, List.of(), Optional.of(new WriteTimings(4, 5, 6, 7))),
                 new PartitionCommand.Produce(1, payload, 3, Payload.wrap(new byte[48]), replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, replies.getRef()),
-                new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, false), replies.getRef()),
+                new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, false), 0, 7, replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, true, true, true), replies.getRef()),
                 new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 9, replies.getRef()),
                 new PartitionCommand.DescribeProducers(1, replies.getRef()),
@@ -149,7 +149,7 @@ class ReplicaSerializerTest {
                 .toList();
         assertThat(String.join(" ", manifests))
                 .isEqualTo(
-                        "O p pw pi rp4 ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx");
+                        "O p pw pi rp4 ph f3 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx");
     }
 
     @Test

@@ -18,6 +18,7 @@ import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -161,6 +162,40 @@ public final class CachedLog implements ReplicaLog {
         return index.isEmpty()
                 ? List.of()
                 : cache.read(index.getAsLong(), toIndex, maxBytes).orElse(List.of());
+    }
+
+    @Override
+    public CompletionStage<List<Entry>> readRange(long offset, long endOffset, long toIndex, int maxBytes) {
+        OptionalLong index = cache.indexOfOffset(offset);
+        if (index.isPresent()) {
+            return read(index.getAsLong(), toIndex, maxBytes);
+        }
+        long until = Math.min(toIndex, lastIndexInFiles());
+        return blocking(() -> rangeFromFiles(offset, endOffset, until, maxBytes));
+    }
+
+    private List<Entry> rangeFromFiles(long offset, long endOffset, long until, int maxBytes) throws IOException {
+        List<Entry> found = new ArrayList<>();
+        long next = offset;
+        int remaining = maxBytes;
+        RangeReadCache.Item hit = readAheadCache.ranges.find(this, next);
+        for (; hit != null && hit.entry().index() <= until; hit = readAheadCache.ranges.find(this, next)) {
+            found.add(hit.entry());
+            remaining -= hit.baseOffset() < next ? 0 : hit.entry().payload().sizeBytes();
+            next = hit.nextOffset();
+            if (next >= endOffset || remaining <= 0 || hit.entry().index() == until) {
+                return found;
+            }
+        }
+        for (Entry entry : log.readRange(next, endOffset, until, remaining)) {
+            found.add(entry);
+            if (entry.type() == EntryType.DATA && entry.payload().sizeBytes() >= RangeReadCache.ENTRY_BYTES_MIN) {
+                long base = offsets.baseOffset(entry.payload());
+                readAheadCache.ranges.add(
+                        new RangeReadCache.Item(this, base, offsets.nextOffset(entry.payload(), base), entry));
+            }
+        }
+        return found;
     }
 
     private CompletionStage<List<Entry>> fromFiles(long offset, long toIndex, int maxBytes) {

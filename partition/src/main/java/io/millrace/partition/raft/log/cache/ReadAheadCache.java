@@ -32,6 +32,9 @@ public final class ReadAheadCache {
 
     private record Slot(CompletionStage<List<Entry>> read, long requestNumber) {}
 
+    /** The counterpart for readers that are not sequential. */
+    final RangeReadCache ranges = new RangeReadCache();
+
     private final int slotsMax;
     private final Map<Key, Slot> slots = new LinkedHashMap<>();
     private long requestCount;
@@ -65,6 +68,7 @@ public final class ReadAheadCache {
 
     /** Evicts all slots of a log that is being closed. */
     synchronized void evict(CachedLog log) {
+        ranges.evict(log);
         slots.keySet().removeIf(key -> key.log().equals(log));
     }
 

@@ -38,6 +38,11 @@ public interface ReplicaLog {
         return List.of();
     }
 
+    /** Like {@link #readFromOffset}, without read-ahead, for a caller that needs no records from an offset on. */
+    default CompletionStage<List<Entry>> readRange(long offset, long endOffset, long toIndex, int maxBytes) {
+        return readFromOffset(offset, toIndex, maxBytes);
+    }
+
     /**
      * Returns the file regions that hold the entries from this offset on, for a zero-copy send, if they are large
      * enough to be worth it.

@@ -96,7 +96,9 @@ public final class FrameReader {
             if (position + bytes > limit) {
                 return false;
             }
-            window = new byte[(int) Math.min(Math.max(bytes, chunkBytes), limit - position)];
+            // The next header comes with a large frame, so that looking at it does not load another chunk.
+            long wanted = Math.max((long) bytes + EntryFrame.HEADER_BYTES, chunkBytes);
+            window = new byte[(int) Math.min(wanted, limit - position)];
             view = ByteBuffer.wrap(window);
             windowStart = position;
             windowBytes = file.read(view.duplicate(), position);

@@ -20,6 +20,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -101,6 +102,40 @@ class CachedLogTest {
         assertThat(next.toCompletableFuture()).isCompletedWithValue(List.of(OLD.get(2)));
         assertThat(reads).hasSize(1); // the next prefetch
         assertThat(finish(cached.readFromOffset(3, 5, 1))).containsExactly(OLD.get(4));
+    }
+
+    @Test
+    void rangeIsReadWithoutLaterEntriesOrReadAhead() {
+        CachedLog cached = cached(0);
+
+        assertThat(finish(cached.readRange(1, 3, 5, ALL))).isEqualTo(OLD.subList(2, 4));
+        assertThat(finish(cached.readRange(1, 3, 3, ALL))).containsExactly(OLD.get(2));
+        assertThat(finish(cached.readRange(1, 3, 5, 1))).containsExactly(OLD.get(2));
+        assertThat(finish(cached.readRange(3, 99, 5, ALL))).containsExactly(OLD.get(4));
+        assertThat(readAheadCache.take(cached, 3)).isEmpty();
+    }
+
+    @Test
+    void rangesShareALargeEntryUntilItIsEvicted() throws IOException {
+        String large = "x".repeat(RangeReadCache.BYTES_MAX / 20);
+        log.append(LongStream.range(4, 24)
+                .mapToObj(offset -> data(offset + 2, 1, offset, large))
+                .toList());
+        log.append(List.of(noop(26, 1)));
+        log.sync();
+        CachedLog cached = cached(0);
+        Entry first = finish(cached.readRange(4, 5, 26, ALL)).get(0);
+
+        List<Entry> all = finish(cached.readRange(4, 99, 26, Integer.MAX_VALUE));
+
+        assertThat(all).map(Entry::index).hasSize(21).isSorted().doesNotHaveDuplicates();
+        assertThat(all.get(0)).isSameAs(first);
+        assertThat(finish(cached.readRange(23, 99, 26, Integer.MAX_VALUE)))
+                .singleElement()
+                .isSameAs(all.get(19));
+        assertThat(finish(cached.readRange(4, 5, 26, ALL))).singleElement().isNotSameAs(first);
+        cached.release();
+        assertThat(readAheadCache.ranges.find(cached, 4)).isNull();
     }
 
     @Test
