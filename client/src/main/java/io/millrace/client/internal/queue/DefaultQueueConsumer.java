@@ -13,7 +13,6 @@ import io.millrace.client.queue.QueueConsumerStats;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.tracing.Tracing;
-import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.QueueSubscription;
 import io.millrace.protocol.v1.ReceiveRequest;
@@ -477,12 +476,11 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             response.getResultsList().forEach(settlements::onResult);
             for (LeasedMessages messages : response.getMessagesList()) {
                 credits -= messages.getRecordsCount();
-                TopicPartition partition = new TopicPartition(messages.getTopic(), messages.getPartition());
-                for (int i = 0; i < messages.getRecordsCount() && state != State.LEAVING; i++) {
-                    Delivery delivery = new Delivery(DefaultQueueConsumer.this, messages, partition, i);
-                    received++;
-                    leased.add(delivery);
-                    buffered.add(delivery);
+                if (state != State.LEAVING) {
+                    List<Delivery> deliveries = Delivery.listOf(DefaultQueueConsumer.this, messages);
+                    received += deliveries.size();
+                    leased.addAll(deliveries);
+                    buffered.addAll(deliveries);
                 }
             }
             scheduleFlush();

@@ -12,6 +12,8 @@ import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.protocol.v1.Settlement.Action;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -29,8 +31,10 @@ final class Delivery implements QueueMessage {
 
     private final DefaultQueueConsumer consumer;
     private final ConsumerRecord record;
-    private final long topicId;
-    private final int deliveryCount;
+
+    /** Without offsets. Messages share it, so that grouping their acknowledgements compares no fields. */
+    private final Settlement acknowledgement;
+
     private final long leaseNanos;
 
     private long leasedAtNanos;
@@ -42,14 +46,40 @@ final class Delivery implements QueueMessage {
     private @Nullable CompletableFuture<Void> renewal;
     private @Nullable Thread handlerThread;
 
-    Delivery(DefaultQueueConsumer consumer, LeasedMessages messages, TopicPartition partition, int index) {
+    private Delivery(
+            DefaultQueueConsumer consumer,
+            ConsumerRecord record,
+            Settlement acknowledgement,
+            long leaseNanos,
+            long nowNanos) {
         this.consumer = consumer;
-        this.record = QueueResponses.record(partition, messages.getRecords(index));
-        this.topicId = messages.getTopicId();
-        this.deliveryCount = messages.getDeliveryCounts(index);
-        this.leaseNanos = TimeUnit.MILLISECONDS.toNanos(Integer.toUnsignedLong(messages.getLeaseMillis()));
-        this.leasedAtNanos = consumer.nanoTime();
-        this.progressAtNanos = leasedAtNanos;
+        this.record = record;
+        this.acknowledgement = acknowledgement;
+        this.leaseNanos = leaseNanos;
+        this.leasedAtNanos = nowNanos;
+        this.progressAtNanos = nowNanos;
+    }
+
+    static List<Delivery> listOf(DefaultQueueConsumer consumer, LeasedMessages messages) {
+        TopicPartition partition = new TopicPartition(messages.getTopic(), messages.getPartition());
+        long leaseNanos = TimeUnit.MILLISECONDS.toNanos(Integer.toUnsignedLong(messages.getLeaseMillis()));
+        long nowNanos = consumer.nanoTime();
+        List<Delivery> deliveries = new ArrayList<>(messages.getRecordsCount());
+        Settlement acknowledgement = null;
+        for (int i = 0; i < messages.getRecordsCount(); i++) {
+            if (acknowledgement == null || acknowledgement.getDeliveryCount() != messages.getDeliveryCounts(i)) {
+                acknowledgement = Settlement.newBuilder()
+                        .setTopic(messages.getTopic())
+                        .setTopicId(messages.getTopicId())
+                        .setPartition(messages.getPartition())
+                        .setDeliveryCount(messages.getDeliveryCounts(i))
+                        .setAction(Action.ACKNOWLEDGE)
+                        .build();
+            }
+            ConsumerRecord record = QueueResponses.record(partition, messages.getRecords(i));
+            deliveries.add(new Delivery(consumer, record, acknowledgement, leaseNanos, nowNanos));
+        }
+        return deliveries;
     }
 
     @Override
@@ -59,12 +89,12 @@ final class Delivery implements QueueMessage {
 
     @Override
     public int deliveryCount() {
-        return deliveryCount;
+        return acknowledgement.getDeliveryCount();
     }
 
     @Override
     public CompletableFuture<Void> ack() {
-        return settle(action(Action.ACKNOWLEDGE, ""));
+        return settle(acknowledgement);
     }
 
     @Override
@@ -78,7 +108,9 @@ final class Delivery implements QueueMessage {
             throw new IllegalArgumentException(
                     "delay is " + delay + ", but must be between 0 and " + DELAY_MAX.toDays() + " days");
         }
-        return settle(action(Action.RELEASE, "").setDelayMillis((int) delay.toMillis()));
+        return settle(action(Action.RELEASE, "").toBuilder()
+                .setDelayMillis((int) delay.toMillis())
+                .build());
     }
 
     @Override
@@ -142,11 +174,11 @@ final class Delivery implements QueueMessage {
         Tracing.Processing span = consumer.startSpan(this);
         try {
             handler.handle(this);
-            finishHandler(action(Action.ACKNOWLEDGE, ""));
+            finishHandler(acknowledgement);
         } catch (Throwable thrown) {
             finishHandler(action(Action.RELEASE, thrown.toString()));
             span.fail(thrown);
-            LOG.warn("The handler failed on delivery {} of {}", deliveryCount, this, thrown);
+            LOG.warn("The handler failed on delivery {} of {}", deliveryCount(), this, thrown);
             if (thrown instanceof Error error) {
                 throw error;
             }
@@ -155,7 +187,7 @@ final class Delivery implements QueueMessage {
         }
     }
 
-    private void finishHandler(Settlement.Builder outcome) {
+    private void finishHandler(Settlement outcome) {
         synchronized (consumer.lock) {
             handlerThread = null;
             Thread.interrupted(); // An interrupt for this message must not reach the next one.
@@ -181,7 +213,7 @@ final class Delivery implements QueueMessage {
     private CompletableFuture<Void> renewLease() {
         if (renewal == null) {
             long requestedNanos = consumer.nanoTime();
-            renewal = consumer.submit(action(Action.RENEW, "").build(), record.offset(), failure -> {
+            renewal = consumer.submit(action(Action.RENEW, ""), record.offset(), failure -> {
                 renewal = null;
                 if (failure.isEmpty()) {
                     leasedAtNanos = requestedNanos;
@@ -193,7 +225,7 @@ final class Delivery implements QueueMessage {
         return renewal;
     }
 
-    private CompletableFuture<Void> settle(Settlement.Builder action) {
+    private CompletableFuture<Void> settle(Settlement action) {
         synchronized (consumer.lock) {
             checkNotSettled();
             settled = true;
@@ -201,8 +233,8 @@ final class Delivery implements QueueMessage {
         }
     }
 
-    private CompletableFuture<Void> submit(Settlement.Builder action) {
-        return consumer.submit(action.build(), record.offset(), failure -> consumer.forget(this));
+    private CompletableFuture<Void> submit(Settlement action) {
+        return consumer.submit(action, record.offset(), failure -> consumer.forget(this));
     }
 
     private void checkNotSettled() {
@@ -211,17 +243,14 @@ final class Delivery implements QueueMessage {
         }
     }
 
-    private Settlement.Builder action(Action action, String reason) {
-        return Settlement.newBuilder()
-                .setTopic(record.topic())
-                .setTopicId(topicId)
-                .setPartition(record.partition())
-                .setDeliveryCount(deliveryCount)
+    private Settlement action(Action action, String reason) {
+        return acknowledgement.toBuilder()
                 .setAction(action)
                 .setReason(
                         reason.codePointCount(0, reason.length()) <= REASON_CHARS_MAX
                                 ? reason
-                                : reason.substring(0, reason.offsetByCodePoints(0, REASON_CHARS_MAX)));
+                                : reason.substring(0, reason.offsetByCodePoints(0, REASON_CHARS_MAX)))
+                .build();
     }
 
     private MillraceException leaseError(String problem) {
