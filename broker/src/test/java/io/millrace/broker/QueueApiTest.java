@@ -95,6 +95,27 @@ class QueueApiTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void leasesMayStartAndEndInsideTheBatchesOfALongScan() throws Exception {
+        List<String> expected = new ArrayList<>();
+        for (int batch = 0; batch < 5; batch++) {
+            String[] values = new String[10];
+            for (int i = 0; i < values.length; i++) {
+                values[i] = expected.size() + "x".repeat(60_000);
+                expected.add(expected.size() + ":" + values[i] + "#1");
+            }
+            produce(values);
+        }
+        Worker worker = new Worker(topic, "");
+        List<String> received = new ArrayList<>();
+
+        for (int count : List.of(1, 3, 12, 34)) {
+            received.addAll(worker.receive(count));
+        }
+
+        assertThat(received).isEqualTo(expected);
+    }
+
+    @Test
     void leasesSurviveABrokenStream() throws Exception {
         produce("a");
         Worker broken = new Worker(topic, "m");

@@ -10,29 +10,23 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.MessageReader;
 import io.millrace.coordinator.share.state.Lease;
-import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.PartitionKey;
-import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordLimits;
-import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -59,7 +53,6 @@ final class Acquisition {
     private final ResponseMemoryPool.Reservation memory;
     private final @Nullable Throttle throttle;
     private final long deadlineMillis;
-    private final Map<MessageLocation, BatchStamp> stamps = new ConcurrentHashMap<>();
 
     /** The estimate that the quota was charged and that is not settled yet. One stage at a time accesses it. */
     private long prepaidBytes;
@@ -126,12 +119,14 @@ final class Acquisition {
                 .thenComposeAsync(
                         wanted -> {
                             memory.resize(bytesMax);
+                            wanted.sort(Comparator.comparingLong(
+                                    lease -> lease.location().offset()));
                             return new MessageReader(backend.reader(), acquired.getReadCommitted())
-                                    .read(wanted.stream().map(Lease::location).toList(), bytesMax, stamps::put);
+                                    .read(wanted.stream().map(Lease::location).toList(), bytesMax);
                         },
                         backend.executor())
                 .thenApply(records -> {
-                    admit(records.values());
+                    admit(records);
                     return deliveries(leases, acquired.getLeaseMillis(), records);
                 })
                 .whenComplete((deliveries, thrown) -> {
@@ -144,8 +139,8 @@ final class Acquisition {
     }
 
     /** Checks the caller's rights again, and charges the records to its memory and quota. */
-    private void admit(Collection<Optional<StoredRecord>> records) {
-        if (records.isEmpty()) {
+    private void admit(List<MessageReader.Outcome> records) {
+        if (records.stream().allMatch(MessageReader.Missing.UNREAD::equals)) {
             throw new ApiError.RequestTimedOut().asException(); // no partition could be read, so the caller must pause
         }
         // A right may have been revoked while the request waited.
@@ -153,10 +148,10 @@ final class Acquisition {
         backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
         long bytes = 0;
         long objects = 0;
-        for (Optional<StoredRecord> record : records) {
-            if (record.isPresent()) {
-                bytes += InternalProducer.sizeOf(record.get()) - RecordBatch.HEADER_SIZE;
-                objects += 1 + record.get().headers().size();
+        for (MessageReader.Outcome outcome : records) {
+            if (outcome instanceof MessageReader.Found found) {
+                bytes += InternalProducer.sizeOf(found.record()) - RecordBatch.HEADER_SIZE;
+                objects += 1 + found.record().headers().size();
             }
         }
         memory.resize(bytes + objects * RecordLimits.OBJECT_BYTES);
@@ -171,25 +166,23 @@ final class Acquisition {
      * Groups the records by partition, and ends the leases without a record. A message is lost only if its partition
      * has confirmed that the record is gone. Any other message is delivered later.
      */
-    private List<Delivery> deliveries(
-            List<Lease> leases, int leaseMillis, Map<MessageLocation, Optional<StoredRecord>> records) {
-        leases.sort(Comparator.comparingLong(lease -> lease.location().offset()));
+    private List<Delivery> deliveries(List<Lease> leases, int leaseMillis, List<MessageReader.Outcome> records) {
         Map<PartitionKey, Delivery> deliveries = new TreeMap<>();
         List<Lease> unread = new ArrayList<>();
         List<Lease> lost = new ArrayList<>();
-        for (Lease lease : leases) {
-            Optional<StoredRecord> record = records.getOrDefault(lease.location(), Optional.empty());
-            if (record.isEmpty()) {
-                (records.containsKey(lease.location()) ? lost : unread).add(lease);
+        for (int i = 0; i < leases.size(); i++) {
+            Lease lease = leases.get(i);
+            if (!(records.get(i) instanceof MessageReader.Found found)) {
+                (records.get(i) == MessageReader.Missing.DELETED ? lost : unread).add(lease);
                 continue;
             }
             Delivery delivery = deliveries.computeIfAbsent(
                     lease.location().partition(),
                     key -> new Delivery(
                             targetOf(key), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), leaseMillis));
-            delivery.records().add(record.get());
+            delivery.records().add(found.record());
             delivery.deliveryCounts().add(lease.deliveryCount());
-            delivery.stamps().add(stamps.getOrDefault(lease.location(), BatchStamp.NONE));
+            delivery.stamps().add(found.stamp());
         }
         endLeases(backend, member, caller, lost, Action.LOST);
         endLeases(backend, member, caller, unread, Action.UNREADABLE);
@@ -204,6 +197,9 @@ final class Acquisition {
     /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */
     static void endLeases(
             ShareBackend backend, ShareSubscriber member, RequestContext caller, List<Lease> leases, Action action) {
+        if (leases.isEmpty()) {
+            return;
+        }
         // The action names the delivery, so a late one cannot end the lease that follows an expiry.
         record Batch(PartitionKey partition, int deliveryCount) {}
         Map<Batch, List<Long>> batches = leases.stream()

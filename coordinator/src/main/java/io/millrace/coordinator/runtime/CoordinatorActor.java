@@ -176,7 +176,9 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         this.whenReady = whenReady;
         this.replies = context.messageAdapter(PartitionReply.class, PartitionResponse::new);
         this.metadataUpdates = context.messageAdapter(MetadataView.State.class, MetadataChanged::new);
-        this.writes = new WritePipeline(this::write, settings.limits().writesInFlightMax());
+        this.writes = new WritePipeline(
+                this::write,
+                Math.min(type.writesInFlightMax(), settings.limits().writesInFlightMax()));
         this.commands =
                 new CommandQueue(this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
         this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());

@@ -16,8 +16,6 @@ import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -91,12 +89,13 @@ final class DeadLetterWriter {
             ShareEffect.WriteDeadLetters effect,
             String topic,
             PartitionKey target,
-            Map<MessageLocation, Optional<StoredRecord>> records) {
+            List<MessageReader.Outcome> records) {
         List<StoredRecord> letters = new ArrayList<>();
         Set<MessageLocation> lost = new HashSet<>();
-        for (ShareEffect.FailedMessage message : effect.messages()) {
+        for (int i = 0; i < records.size(); i++) {
+            ShareEffect.FailedMessage message = effect.messages().get(i);
             MessageLocation at = message.location();
-            if (!records.containsKey(at)) {
+            if (records.get(i) == MessageReader.Missing.UNREAD) {
                 throw new ScopedFailure(
                         ShareResult.FailureScope.SOURCE,
                         "cannot read partition " + at.partition().partition() + " of " + topic);
@@ -108,7 +107,11 @@ final class DeadLetterWriter {
                     at.offset(),
                     message.reason(),
                     message.retryCount());
-            records.get(at).ifPresentOrElse(record -> letters.add(headers.addTo(record)), () -> lost.add(at));
+            if (records.get(i) instanceof MessageReader.Found found) {
+                letters.add(headers.addTo(found.record()));
+            } else {
+                lost.add(at);
+            }
         }
         return producer.write(effect.write(), target, letters).thenApply(result -> {
             if (result.status() != WriteResult.Status.WRITTEN) {

@@ -3,21 +3,34 @@ package io.millrace.coordinator.share;
 import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.coordinator.transfer.model.ReadResult;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BiConsumer;
-import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** The reader of the payloads of a share group's messages. Thread-safe. */
 public final class MessageReader {
+    /** The result of reading one message. */
+    public sealed interface Outcome {}
+
+    /** A record with the stamp of its batch. A redriven message has its original offset and headers, and no stamp. */
+    public record Found(StoredRecord record, BatchStamp stamp) implements Outcome {}
+
+    /** Why a message has no record. */
+    public enum Missing implements Outcome {
+        /** The partition has confirmed that the record no longer exists. */
+        DELETED,
+        /** The record did not fit, or its partition is unavailable. */
+        UNREAD
+    }
+
     private final PartitionReader reader;
 
     /** @param readCommitted whether aborted records count as deleted, and those of open transactions as unavailable */
@@ -26,56 +39,47 @@ public final class MessageReader {
     }
 
     /**
-     * Reads messages. A redriven message has its original offset and headers.
+     * Reads messages, and returns their outcomes in the same order.
      *
      * @param bytesMax the limit for each partition; its first message may exceed it
-     * @return the record of each message, or empty if it no longer exists. A message is missing from the map if it did
-     *     not fit, or if its partition is unavailable.
      */
-    public CompletionStage<Map<MessageLocation, Optional<StoredRecord>>> read(
-            List<MessageLocation> messages, int bytesMax) {
-        return read(messages, bytesMax, (message, stamp) -> {});
-    }
-
-    /** @param onStamp receives the stamp of each record with the location where it is stored, on any thread */
-    public CompletionStage<Map<MessageLocation, Optional<StoredRecord>>> read(
-            List<MessageLocation> messages, int bytesMax, BiConsumer<MessageLocation, BatchStamp> onStamp) {
-        Map<MessageLocation, Optional<StoredRecord>> found = new ConcurrentHashMap<>();
-        List<CompletableFuture<?>> reads = new ArrayList<>();
-        messages.stream()
-                .collect(Collectors.groupingBy(MessageLocation::payloadPartition))
-                .forEach((partition, wanted) -> reads.add(reader.readAt(
-                                partition,
-                                wanted.stream()
-                                        .map(MessageLocation::payloadOffset)
-                                        .toList(),
-                                bytesMax)
-                        .thenAccept(result -> {
-                            collect(wanted, result, found);
-                            for (int i = 0; i < result.records().size(); i++) {
-                                long offset = result.records().get(i).offset();
-                                onStamp.accept(
-                                        new MessageLocation(partition, offset),
-                                        result.stamps().get(i));
-                            }
-                        })
-                        .toCompletableFuture()));
-        return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new)).handle((done, failure) -> found);
-    }
-
-    private static void collect(
-            List<MessageLocation> wanted, ReadResult result, Map<MessageLocation, Optional<StoredRecord>> found) {
-        Map<Long, StoredRecord> byOffset = new HashMap<>();
-        result.records().forEach(record -> byOffset.put(record.offset(), record));
-        for (MessageLocation message : wanted) {
-            if (result.topicDeleted() || message.payloadOffset() < result.nextOffset()) {
-                found.put(
-                        message,
-                        Optional.ofNullable(byOffset.get(message.payloadOffset()))
-                                .map(record -> message.redriven()
-                                        ? DeadLetterHeaders.restore(record, message.offset())
-                                        : record));
-            }
+    public CompletionStage<List<Outcome>> read(List<MessageLocation> messages, int bytesMax) {
+        Map<PartitionKey, IntStream.Builder> indexes = new TreeMap<>();
+        for (int i = 0; i < messages.size(); i++) {
+            indexes.computeIfAbsent(messages.get(i).payloadPartition(), absent -> IntStream.builder())
+                    .add(i);
         }
+        Outcome[] outcomes = new Outcome[messages.size()];
+        Arrays.fill(outcomes, Missing.UNREAD);
+        List<CompletableFuture<?>> reads = new ArrayList<>();
+        indexes.forEach((partition, builder) -> {
+            int[] wanted = builder.build().toArray();
+            long[] offsets = new long[wanted.length];
+            Arrays.setAll(offsets, i -> messages.get(wanted[i]).payloadOffset());
+            reads.add(reader.readAt(partition, offsets, bytesMax)
+                    .thenAccept(result -> {
+                        long[] found = new long[result.records().size()];
+                        Arrays.setAll(found, i -> result.records().get(i).offset());
+                        for (int index : wanted) {
+                            outcomes[index] = outcomeOf(messages.get(index), result, found);
+                        }
+                    })
+                    .toCompletableFuture());
+        });
+        return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
+                .handle((done, failure) -> Arrays.asList(outcomes));
+    }
+
+    private static Outcome outcomeOf(MessageLocation message, ReadResult result, long[] foundOffsets) {
+        int index = Arrays.binarySearch(foundOffsets, message.payloadOffset());
+        if (index < 0) {
+            return result.topicDeleted() || message.payloadOffset() < result.nextOffset()
+                    ? Missing.DELETED
+                    : Missing.UNREAD;
+        }
+        StoredRecord record = result.records().get(index);
+        return message.redriven()
+                ? new Found(DeadLetterHeaders.restore(record, message.offset()), BatchStamp.NONE)
+                : new Found(record, result.stamps().get(index));
     }
 }

@@ -36,6 +36,7 @@ import org.jspecify.annotations.Nullable;
 /** The performer of {@link ShareEffect.Scan}. Thread-safe. */
 public final class ShareScanner {
     private static final int READ_BYTES = 1 << 20;
+    private static final int READS_MAX = 4;
     /** The hashes are stored, so the function must never change. A collision only makes two keys wait for each other. */
     private static final XXHash64 KEY_HASH = XXHashFactory.safeInstance().hash64();
 
@@ -77,14 +78,9 @@ public final class ShareScanner {
     }
 
     private CompletionStage<ShareResult> read(ShareEffect.Scan scan, TopicMetadata topic) {
-        return reader.withIsolation(scan.readCommitted())
-                .read(
-                        scan.partition(),
-                        scan.offset(),
-                        scan.recordsMax(),
-                        READ_BYTES,
-                        scan.waitMillis(),
-                        read -> select(scan, topic, read))
+        // A scan that can skip records reads once, because it is charged to a quota that has admitted one read.
+        return readFrom(scan, topic, scan.offset(), scan.recordsMax(), skipsRecords(scan) ? 1 : READS_MAX)
+                .thenApply(ShareResult.class::cast)
                 .exceptionally(thrown -> {
                     // Kafka's API can set a start offset that the log has not reached yet.
                     if (ApiException.unwrap(thrown) instanceof ApiException known
@@ -95,9 +91,51 @@ public final class ShareScanner {
                 });
     }
 
+    /** Reads again while that is likely to fit, because the next scan has to wait until this one is committed. */
+    private CompletionStage<ShareResult.Scanned> readFrom(
+            ShareEffect.Scan scan, TopicMetadata topic, long offset, int recordsMax, int readsMax) {
+        record Step(ShareResult.Scanned scanned, long endOffset) {}
+        long waitMillis = offset == scan.offset() ? scan.waitMillis() : 0;
+        return reader.withIsolation(scan.readCommitted())
+                .scan(
+                        scan.partition(),
+                        offset,
+                        recordsMax,
+                        READ_BYTES,
+                        waitMillis,
+                        read -> new Step(select(scan, topic, read), read.endOffset()))
+                .thenCompose(step -> {
+                    ShareResult.Scanned first = step.scanned();
+                    int count = first.messages().size();
+                    if (readsMax == 1
+                            || count == 0
+                            || 2 * count > recordsMax
+                            || first.nextOffset() >= step.endOffset()) {
+                        return CompletableFuture.completedFuture(first);
+                    }
+                    return readFrom(scan, topic, first.nextOffset(), recordsMax - count, readsMax - 1)
+                            .handle((rest, thrown) -> thrown == null ? join(first, rest) : first);
+                });
+    }
+
+    /** Drops the rest if retention has advanced, so that the next scan counts the lost records. */
+    private static ShareResult.Scanned join(ShareResult.Scanned first, ShareResult.Scanned rest) {
+        if (rest.logStartOffset() != first.logStartOffset()) {
+            return first;
+        }
+        List<StoredShareMessage> messages = new ArrayList<>(first.messages());
+        messages.addAll(rest.messages());
+        return new ShareResult.Scanned(
+                first.group(), first.effectId(), messages, rest.nextOffset(), rest.logStartOffset());
+    }
+
+    private static boolean skipsRecords(ShareEffect.Scan scan) {
+        return !scan.filter().isEmpty() || scan.redrivenTopicId() != 0;
+    }
+
     /** A scan is charged only for the records that it skips. The others are charged when they are delivered or fail. */
     private CompletionStage<Boolean> awaitQuota(ShareEffect.Scan scan) {
-        return scan.filter().isEmpty() && scan.redrivenTopicId() == 0
+        return !skipsRecords(scan)
                 ? CompletableFuture.completedFuture(true)
                 : access.quotas().fetch().acquire(scan.runAs().principal(), 0, DeadLetterWriter.QUOTA_WAIT_MILLIS);
     }
@@ -111,7 +149,7 @@ public final class ShareScanner {
         return new ShareResult.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
     }
 
-    private ShareResult select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read) {
+    private ShareResult.Scanned select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read) {
         FilterScan filter = RecordFilter.compile(scan.filter()).scan();
         List<StoredShareMessage> messages = new ArrayList<>();
         long next = read.nextOffset();
@@ -129,8 +167,10 @@ public final class ShareScanner {
                 }
             }
         }
-        onFilterFailures.accept(filter.failures());
-        access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
+        if (skipsRecords(scan)) {
+            onFilterFailures.accept(filter.failures());
+            access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
+        }
         return new ShareResult.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
     }
 

@@ -19,10 +19,9 @@ import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
-import java.util.NavigableSet;
 import java.util.OptionalLong;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -39,6 +38,10 @@ import org.jspecify.annotations.Nullable;
 public final class PartitionReader {
     private static final long ATTEMPT_TIMEOUT_MILLIS = 5_000;
     private static final int FETCH_BYTES_MAX = 512 << 10;
+    private static final int RANGE_BYTES_MAX = 1 << 20;
+
+    /** The batches of a range also hold other records, so its fetch may be this many times larger than its result. */
+    private static final long RANGE_BYTES_FACTOR = 4;
 
     private final TransferPool pool;
     private final TopicResolver topics;
@@ -84,13 +87,38 @@ public final class PartitionReader {
                 0, () -> fetch(partition, new Selection(offset, null, recordsMax, bytesMax), waitMillis, then));
     }
 
+    /** Like {@link #read}, but the records are slices of their batches, so {@code then} must not keep them. */
+    public <T> CompletionStage<T> scan(
+            PartitionKey partition,
+            long offset,
+            int recordsMax,
+            int bytesMax,
+            long waitMillis,
+            Function<ReadResult, T> then) {
+        Selection selection = new Selection(offset, null, recordsMax, bytesMax);
+        selection.copies = false;
+        selection.endOffset = offset + Math.min(recordsMax, Long.MAX_VALUE - offset);
+        return pool.submit(0, () -> fetch(partition, selection, waitMillis, then));
+    }
+
     /** Reads the records at some offsets. Those from the result's next offset on did not fit, or are not stable yet. */
     public CompletionStage<ReadResult> readAt(PartitionKey partition, List<Long> offsets, int bytesMax) {
-        return pool.submit(0, () -> {
-            NavigableSet<Long> wanted = new TreeSet<>(offsets);
-            Selection selection = new Selection(wanted.isEmpty() ? 0 : wanted.first(), wanted, wanted.size(), bytesMax);
-            return fetch(partition, selection, 0, result -> result);
-        });
+        return pool.submit(
+                0,
+                () -> readAt(
+                        partition, offsets.stream().mapToLong(Long::longValue).toArray(), bytesMax));
+    }
+
+    /** Like the other overload, but starts on the caller's thread, and sorts the array. */
+    public CompletionStage<ReadResult> readAt(PartitionKey partition, long[] offsets, int bytesMax) {
+        Arrays.sort(offsets);
+        int count = offsets.length;
+        Selection selection = new Selection(count == 0 ? 0 : offsets[0], offsets, count, bytesMax);
+        // Offsets are read as one range if they make up at least half of it.
+        if (count > 0 && offsets[count - 1] - offsets[0] < 2L * count) {
+            selection.endOffset = offsets[count - 1] + 1;
+        }
+        return fetch(partition, selection, 0, result -> result);
     }
 
     /**
@@ -111,9 +139,11 @@ public final class PartitionReader {
 
     /** Returns a copy of the cursor's record that does not retain its batch. */
     public static StoredRecord copyOf(RecordCursor cursor) {
-        List<Header> headers = cursor.headers().stream()
-                .map(header -> new Header(header.key(), copy(header.value())))
-                .toList();
+        List<Header> headers = cursor.headerCount() == 0
+                ? List.of()
+                : cursor.headers().stream()
+                        .map(header -> new Header(header.key(), copy(header.value())))
+                        .toList();
         return new StoredRecord(
                 cursor.offset(), cursor.timestampMillis(), copy(cursor.key()), copy(cursor.value()), headers);
     }
@@ -147,8 +177,7 @@ public final class PartitionReader {
             return CompletableFuture.completedFuture(
                     then.apply(new ReadResult(List.of(), List.of(), from, 0, from, true)));
         }
-        int fetchBytes = Math.max(1, Math.min(selection.bytesMax, FETCH_BYTES_MAX));
-        return fetchNearest(target, from, fetchBytes, waitMillis)
+        return fetchNearest(target, selection, waitMillis)
                 .<CompletionStage<T>>handle((reply, thrown) -> {
                     if (thrown == null) {
                         PartitionReply.Fetched fetched = (PartitionReply.Fetched) reply;
@@ -167,14 +196,16 @@ public final class PartitionReader {
     }
 
     /** Prefers this broker's replica. Only the leader is trusted with an empty result, because a follower can lag. */
-    private CompletionStage<PartitionReply> fetchNearest(
-            PartitionTarget target, long from, int bytes, long waitMillis) {
+    private CompletionStage<PartitionReply> fetchNearest(PartitionTarget target, Selection selection, long waitMillis) {
+        long from = selection.next;
+        int bytes = Math.max(1, selection.fetchBytes());
         long waitUntil = gateway.nowMillis() + waitMillis;
         long deadline = waitUntil + ATTEMPT_TIMEOUT_MILLIS;
         PartitionRequest fromLeader =
                 new PartitionRequest.Fetch(from, bytes, 1, waitUntil, ReadMode.leader(readCommitted));
         ReadMode anyReplica = new ReadMode(true, false, readCommitted);
-        return gateway.send(target, new PartitionRequest.Fetch(from, bytes, 1, 0, anyReplica), deadline)
+        PartitionRequest nearest = new PartitionRequest.Fetch(from, bytes, 1, 0, anyReplica, 0, selection.endOffset);
+        return gateway.send(target, nearest, deadline)
                 .response()
                 .thenCompose(reply -> ((PartitionReply.Fetched) reply).batches().isEmpty()
                         ? gateway.send(target, fromLeader, deadline).response()
@@ -185,9 +216,9 @@ public final class PartitionReader {
             PartitionKey partition, Selection selection, PartitionReply.Fetched fetched, Function<ReadResult, T> then) {
         long from = selection.next;
         boolean hasCapacity = selection.addAll(fetched.batches().batches());
-        Long remaining = selection.wanted == null ? null : selection.wanted.ceiling(selection.next);
+        long remaining = selection.wanted == null ? Long.MAX_VALUE : selection.wantedFrom(selection.next);
         // Continue at the next wanted offset. A fetch without progress has reached the end of the readable log.
-        if (hasCapacity && selection.next > from && remaining != null) {
+        if (hasCapacity && selection.next > from && remaining != Long.MAX_VALUE) {
             selection.next = remaining;
             return fetch(partition, selection, 0, then);
         }
@@ -205,29 +236,47 @@ public final class PartitionReader {
         final List<StoredRecord> records = new ArrayList<>();
         final List<BatchStamp> stamps = new ArrayList<>();
 
-        /** Null to select every offset. */
-        final @Nullable NavigableSet<Long> wanted;
+        /** In ascending order, or null to select every offset. */
+        final long @Nullable [] wanted;
 
         final int recordsMax;
         final int bytesMax;
         long bytes;
+        boolean copies = true;
+
+        /** See {@link PartitionRequest.Fetch}. */
+        long endOffset = Long.MAX_VALUE;
 
         /** Invariant: each wanted record from the start of the read to below this offset is selected, or is gone. */
         long next;
 
-        Selection(long next, @Nullable NavigableSet<Long> wanted, int recordsMax, int bytesMax) {
+        Selection(long next, long @Nullable [] wanted, int recordsMax, int bytesMax) {
             this.next = next;
             this.wanted = wanted;
             this.recordsMax = recordsMax;
             this.bytesMax = bytesMax;
         }
 
+        int fetchBytes() {
+            return endOffset == Long.MAX_VALUE
+                    ? Math.min(bytesMax, FETCH_BYTES_MAX)
+                    : (int) Math.min(RANGE_BYTES_FACTOR * bytesMax, RANGE_BYTES_MAX);
+        }
+
+        /** Returns the first wanted offset from this one on, or {@link Long#MAX_VALUE}. */
+        long wantedFrom(long offset) {
+            if (wanted == null) {
+                return offset;
+            }
+            int found = Arrays.binarySearch(wanted, offset);
+            int index = found < 0 ? -found - 1 : found;
+            return index < wanted.length ? wanted[index] : Long.MAX_VALUE;
+        }
+
         /** Returns false if it stopped at a record that does not fit. */
         boolean addAll(List<RecordBatch> batches) {
             for (RecordBatch batch : batches) {
-                boolean isWanted = wanted == null
-                        || !wanted.subSet(batch.baseOffset(), batch.nextOffset())
-                                .isEmpty();
+                boolean isWanted = wantedFrom(batch.baseOffset()) < batch.nextOffset();
                 if (isWanted && !batch.isControl() && !add(batch.cursor(), BatchStamp.of(batch))) {
                     return false;
                 }
@@ -240,7 +289,7 @@ public final class PartitionReader {
             while (cursor.next()) {
                 long offset = cursor.offset();
                 // A fetch returns whole batches, so the first one can start below the requested offset.
-                if (offset < next || (wanted != null && !wanted.contains(offset))) {
+                if (offset < next || wantedFrom(offset) != offset) {
                     continue;
                 }
                 bytes += cursor.sizeInBytes();
@@ -250,7 +299,7 @@ public final class PartitionReader {
                     next = offset;
                     return false;
                 }
-                records.add(copyOf(cursor));
+                records.add(copies ? copyOf(cursor) : cursor.toRecord());
                 stamps.add(stamp);
             }
             return true;

@@ -22,10 +22,8 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -161,22 +159,22 @@ final class LeaseManager {
     /** Takes from as few partitions as possible, oldest first. A probe is a partition's newest message instead. */
     private List<TrackedMessage> choose(Acquire request, Selection selection) {
         int countMax = Math.min(allowance(), Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX));
-        Comparator<NavigableSet<TrackedMessage>> order = breaker.isOpen()
+        Comparator<MessageMap> order = breaker.isOpen()
                 ? Comparator.comparingLong(set -> -set.last().sequence())
                 : Comparator.comparingLong(set -> set.first().sequence());
         avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
         List<TrackedMessage> chosen = new ArrayList<>();
         List<TrackedMessage> twins = new ArrayList<>();
         long bytes = 0;
-        for (NavigableSet<TrackedMessage> partition : deliverableTo(selection)
+        for (MessageMap partition : deliverableTo(selection)
                 .sorted(Comparator.comparing(this::isAvoided).thenComparing(order))
                 .toList()) {
-            if (isAvoided(partition) && !chosen.isEmpty()) {
+            if (chosen.size() >= countMax || (isAvoided(partition) && !chosen.isEmpty())) {
                 break;
             }
-            Set<Long> offsets = new HashSet<>();
+            MessageMap offsets = new MessageMap();
             int free = freeLeases(partition.first().partition());
-            for (TrackedMessage message : breaker.isOpen() ? partition.descendingSet() : partition) {
+            for (TrackedMessage message : breaker.isOpen() ? List.of(partition.last()) : partition) {
                 bytes += message.stored.getSizeBytes();
                 // A due message has outlived its time to live. It remains if expire() has reached its limit.
                 if (chosen.size() + twins.size() >= countMax
@@ -187,7 +185,9 @@ final class LeaseManager {
                 }
                 // A redriven message can share its offset with another one, and a settlement names only the offset.
                 long offset = message.stored.getOffset();
-                boolean isUnique = offsets.add(offset) && state.index().leasedAt(message.partition(), offset) == null;
+                boolean isUnique =
+                        offsets.get(offset) == null && state.index().leasedAt(message.partition(), offset) == null;
+                offsets.put(offset, message);
                 (isUnique ? chosen : twins).add(message);
             }
         }
@@ -196,7 +196,7 @@ final class LeaseManager {
         return chosen;
     }
 
-    private Stream<NavigableSet<TrackedMessage>> deliverableTo(Selection selection) {
+    private Stream<MessageMap> deliverableTo(Selection selection) {
         return state.index().deliverable.entrySet().stream()
                 .filter(entry -> selection.includes(entry.getKey()) && freeLeases(entry.getKey()) > 0)
                 .map(Map.Entry::getValue);
@@ -206,7 +206,7 @@ final class LeaseManager {
         return state.settings.partitionLeasesMax() - state.index().leaseCount(partition);
     }
 
-    private boolean isAvoided(NavigableSet<TrackedMessage> partition) {
+    private boolean isAvoided(MessageMap partition) {
         return avoidedUntilMillis.containsKey(partition.first().partition());
     }
 
@@ -214,15 +214,15 @@ final class LeaseManager {
     private int allowance() {
         MessageIndex index = state.index();
         return Math.min(
-                breaker.allowance(),
-                context.limits.inFlightMax() - index.leased().size() - index.deadLetterBacklog());
+                breaker.allowance(), context.limits.inFlightMax() - index.leaseCount() - index.deadLetterBacklog());
     }
 
     /** Ends the wait of at most one member per deliverable message. */
     void wakeWaiters() {
-        int remaining = Math.min(
-                allowance(),
-                state.index().deliverable.values().stream().mapToInt(Set::size).sum());
+        if (waiters.isEmpty()) {
+            return;
+        }
+        int remaining = Math.min(allowance(), state.index().deliverableCount());
         for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
             Map.Entry<WaitKey, Waiter> entry = entries.next();
             if (entry.getValue().untilMillis() <= context.nowMillis) {
@@ -257,12 +257,13 @@ final class LeaseManager {
         // Built on demand, because only a late or repeated settlement needs it.
         Set<Receipt> earlier = null;
         for (LeaseAction action : actions) {
-            Set<TrackedMessage> held = new LinkedHashSet<>();
+            MessageMap held = new MessageMap();
             var failed = ShareReply.NotLeased.newBuilder();
-            for (long offset : action.getOffsetsList()) {
+            for (int i = 0; i < action.getOffsetsCount(); i++) {
+                long offset = action.getOffsets(i);
                 TrackedMessage message = heldAt(memberId, action, offset);
                 if (message != null) {
-                    held.add(message);
+                    held.put(offset, message);
                     continue;
                 }
                 earlier = earlier == null ? receiptsOf(memberId) : earlier;
@@ -292,7 +293,7 @@ final class LeaseManager {
         if (!lastNotHeld.isEmpty()) {
             Map<PartitionKey, Long> starts = new HashMap<>();
             state.cursors.forEach((key, cursor) -> starts.put(key, cursor.getPosition()));
-            state.messages.values().forEach(it -> starts.merge(it.partition(), it.stored.getOffset(), Math::min));
+            state.messages.forEach(it -> starts.merge(it.partition(), it.stored.getOffset(), Math::min));
             lastNotHeld.entrySet().removeIf(last -> last.getValue() < starts.getOrDefault(last.getKey(), 0L));
         }
         Predicate<LeaseAction> valid = action -> !lastNotHeld.containsKey(partitionOf(action));
@@ -334,7 +335,7 @@ final class LeaseManager {
         return receipts;
     }
 
-    private void apply(String memberId, LeaseAction action, Set<TrackedMessage> held) {
+    private void apply(String memberId, LeaseAction action, Collection<TrackedMessage> held) {
         String reason = action.getReason();
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
         switch (action.getAction()) {
@@ -372,7 +373,8 @@ final class LeaseManager {
 
     void leave(String memberId) {
         waiters.keySet().removeIf(key -> key.memberId().equals(memberId));
-        returnUncounted(state.index().leased().stream()
+        returnUncounted(state.index()
+                .leased()
                 .filter(message -> message.delivery.getMemberId().equals(memberId))
                 .toList());
     }
@@ -380,7 +382,8 @@ final class LeaseManager {
     /** A disconnected member may still be processing its messages, so it keeps them if the group orders keys. */
     ShareReply endSession(ShareCommand.EndSession end) {
         String memberId = context.memberKey(end.getMemberId());
-        List<TrackedMessage> held = state.index().leased().stream()
+        List<TrackedMessage> held = state.index()
+                .leased()
                 .filter(it -> it.delivery.getSessionId() == end.getSessionId()
                         && it.delivery.getMemberId().equals(memberId))
                 .toList();
@@ -430,18 +433,14 @@ final class LeaseManager {
     }
 
     long nextDeadlineMillis() {
-        NavigableSet<TrackedMessage> timers = state.index().timers;
-        return timers.isEmpty() ? Long.MAX_VALUE : timers.first().dueMillis;
+        return state.index().timers.nextDueMillis();
     }
 
     /** Ends the leases, delays and times to live that are due. */
     void expire() {
         List<TrackedMessage> leased = new ArrayList<>();
         List<TrackedMessage> others = new ArrayList<>();
-        for (TrackedMessage message : state.index().timers) {
-            if (message.dueMillis > context.nowMillis || leased.size() + others.size() == MESSAGES_PER_EVENT_MAX) {
-                break;
-            }
+        for (TrackedMessage message : state.index().timers.due(context.nowMillis, MESSAGES_PER_EVENT_MAX)) {
             (message.status() == Status.LEASED ? leased : others).add(message);
         }
         if (!leased.isEmpty()) {

@@ -4,17 +4,14 @@ import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayDeque;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,50 +21,56 @@ import org.jspecify.annotations.Nullable;
  * message that is leased, waits for a retry or is becoming a dead letter therefore blocks exactly its own key.
  */
 final class MessageIndex {
-    private record LeaseKey(PartitionKey partition, long offset) {}
 
     // The maps have no empty values. A message is in the collections for its current status only.
-    final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> deliverable = new TreeMap<>();
+    final NavigableMap<PartitionKey, MessageMap> deliverable = new TreeMap<>();
     final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> failedBySource = new TreeMap<>();
     final NavigableMap<Long, NavigableSet<TrackedMessage>> writingByNumber = new TreeMap<>();
 
-    /** Exactly the messages with a due time. That is the sort key, so only {@link #schedule} may change it. */
-    final NavigableSet<TrackedMessage> timers =
-            new TreeSet<>(Comparator.<TrackedMessage>comparingLong(message -> message.dueMillis)
-                    .thenComparingLong(TrackedMessage::sequence));
+    final MessageTimers timers = new MessageTimers();
 
     boolean deadLettersFailing;
 
-    /** At most one lease per offset, because a settlement names a message by its offset. */
-    private final Map<LeaseKey, TrackedMessage> leases = new LinkedHashMap<>();
+    /** By offset. There is at most one lease per offset, because a settlement names a message by its offset. */
+    private final Map<PartitionKey, MessageMap> leases = new TreeMap<>();
+
+    /** The number of messages in {@link #leases}. */
+    private int leaseCount;
 
     /** The unfinished messages of each key hash, by sequence. Empty without key ordering. */
     private final Map<Long, ArrayDeque<TrackedMessage>> byKey = new HashMap<>();
 
-    private final Map<PartitionKey, NavigableSet<TrackedMessage>> leasedByPartition = new TreeMap<>();
     private final ShareSettings settings;
 
     MessageIndex(ShareSettings settings) {
         this.settings = settings;
     }
 
-    Collection<TrackedMessage> leased() {
-        return leases.values();
+    Stream<TrackedMessage> leased() {
+        return leases.values().stream().flatMap(MessageMap::stream);
+    }
+
+    int leaseCount() {
+        return leaseCount;
+    }
+
+    int deliverableCount() {
+        return deliverable.values().stream().mapToInt(MessageMap::size).sum();
     }
 
     int leaseCount(PartitionKey partition) {
-        return leasedByPartition
-                .getOrDefault(partition, Collections.emptyNavigableSet())
-                .size();
+        MessageMap leased = leases.get(partition);
+        return leased == null ? 0 : leased.size();
     }
 
     @Nullable TrackedMessage leasedAt(PartitionKey partition, long offset) {
-        return leases.get(new LeaseKey(partition, offset));
+        MessageMap leased = leases.get(partition);
+        return leased == null ? null : leased.get(offset);
     }
 
     /** Returns the oldest unfinished message with the same key. Without key ordering, that is the message itself. */
     TrackedMessage oldestWithKeyOf(TrackedMessage message) {
-        ArrayDeque<TrackedMessage> sameKey = byKey.get(message.stored.getKeyHash());
+        ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
         return sameKey == null ? message : sameKey.getFirst();
     }
 
@@ -80,6 +83,7 @@ final class MessageIndex {
 
     /** Adds a message with a higher sequence than all others. */
     void add(TrackedMessage message, long nowMillis) {
+        message.dueMillis = Long.MAX_VALUE; // it may have been scheduled in an earlier index
         if (settings.keyOrdered() && message.stored.getKeyHash() != 0) {
             byKey.computeIfAbsent(message.stored.getKeyHash(), key -> new ArrayDeque<>(1))
                     .addLast(message);
@@ -91,7 +95,7 @@ final class MessageIndex {
         unlink(message);
         message.delivery = delivery;
         link(message, nowMillis);
-        ArrayDeque<TrackedMessage> sameKey = byKey.get(message.stored.getKeyHash());
+        ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
         if (sameKey != null && message.status() == Status.FINISHED) {
             sameKey.remove(message);
             if (sameKey.isEmpty()) {
@@ -107,19 +111,19 @@ final class MessageIndex {
                 settings.ttlMillis() == 0 ? Long.MAX_VALUE : message.stored.getTimestampMillis() + settings.ttlMillis();
         switch (message.status()) {
             case AVAILABLE -> {
-                ArrayDeque<TrackedMessage> sameKey = byKey.get(message.stored.getKeyHash());
+                ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
                 if (sameKey == null || sameKey.getFirst().equals(message)) {
-                    put(deliverable, message.partition(), message);
+                    insert(deliverable, message.sequence(), message);
                 }
-                schedule(message, expiryMillis);
+                timers.schedule(message, expiryMillis);
             }
             case LEASED -> {
-                put(leasedByPartition, message.partition(), message);
-                leases.put(new LeaseKey(message.partition(), message.stored.getOffset()), message);
+                insert(leases, message.stored.getOffset(), message);
+                leaseCount++;
                 // The log has the lease's duration and not its end, because the clocks of coordinators differ.
-                schedule(message, nowMillis + message.delivery.getLeaseMillis());
+                timers.schedule(message, nowMillis + message.delivery.getLeaseMillis());
             }
-            case DELAYED -> schedule(message, Math.min(expiryMillis, message.delivery.getRetryAtMillis()));
+            case DELAYED -> timers.schedule(message, Math.min(expiryMillis, message.delivery.getRetryAtMillis()));
             case FAILED -> put(failedBySource, message.source(), message);
             case WRITING -> put(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
@@ -127,26 +131,16 @@ final class MessageIndex {
     }
 
     private void unlink(TrackedMessage message) {
-        schedule(message, Long.MAX_VALUE);
+        timers.schedule(message, Long.MAX_VALUE);
         switch (message.status()) {
-            case AVAILABLE -> remove(deliverable, message.partition(), message);
+            case AVAILABLE -> delete(deliverable, message.sequence(), message);
             case LEASED -> {
-                remove(leasedByPartition, message.partition(), message);
-                leases.remove(new LeaseKey(message.partition(), message.stored.getOffset()));
+                delete(leases, message.stored.getOffset(), message);
+                leaseCount--;
             }
             case FAILED -> remove(failedBySource, message.source(), message);
             case WRITING -> remove(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
-        }
-    }
-
-    private void schedule(TrackedMessage message, long dueMillis) {
-        if (message.dueMillis != Long.MAX_VALUE) {
-            timers.remove(message);
-        }
-        message.dueMillis = dueMillis;
-        if (dueMillis != Long.MAX_VALUE) {
-            timers.add(message);
         }
     }
 
@@ -158,6 +152,24 @@ final class MessageIndex {
         NavigableSet<TrackedMessage> set = sets.get(key);
         if (set != null && set.remove(message) && set.isEmpty()) {
             sets.remove(key);
+        }
+    }
+
+    private @Nullable ArrayDeque<TrackedMessage> withKeyOf(TrackedMessage message) {
+        return byKey.isEmpty() ? null : byKey.get(message.stored.getKeyHash());
+    }
+
+    private static void insert(Map<PartitionKey, MessageMap> maps, long key, TrackedMessage message) {
+        maps.computeIfAbsent(message.partition(), absent -> new MessageMap()).put(key, message);
+    }
+
+    private static void delete(Map<PartitionKey, MessageMap> maps, long key, TrackedMessage message) {
+        MessageMap map = maps.get(message.partition());
+        if (map != null) {
+            map.delete(key);
+            if (map.isEmpty()) {
+                maps.remove(message.partition());
+            }
         }
     }
 }

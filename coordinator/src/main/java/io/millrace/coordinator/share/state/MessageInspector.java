@@ -46,7 +46,7 @@ final class MessageInspector {
                 .setDiscards(!state.settings.deadLetters())
                 .setDeadLettered(cursor.getDeadLettered())
                 .setRedrive(redrive);
-        state.messages.values().stream()
+        state.messages.stream()
                 .filter(message -> message.stored.getOffset() == offset
                         && message.partition().equals(partition))
                 .findFirst()
@@ -59,7 +59,7 @@ final class MessageInspector {
         int limit = query.getLimit();
         List<TrackedMessage> active = new ArrayList<>();
         List<TrackedMessage> blocked = new ArrayList<>();
-        for (TrackedMessage message : state.messages.values()) {
+        for (TrackedMessage message : state.messages) {
             State stage = stageOf(message);
             List<TrackedMessage> list = stage == State.BLOCKED ? blocked : active;
             if (stage != State.AVAILABLE && list.size() <= limit) {

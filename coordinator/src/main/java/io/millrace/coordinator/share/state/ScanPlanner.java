@@ -14,7 +14,6 @@ import io.millrace.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -286,7 +285,7 @@ final class ScanPlanner {
                         cursor.getPosition(),
                         isRedrive ? key.topicId() : 0,
                         isRedrive ? "" : state.settings.filter(),
-                        Math.min(RECORDS_MAX, Math.max(stock, context.limits.groupTrackedMin())),
+                        Math.min(RECORDS_MAX, Math.max(2 * stock, context.limits.groupTrackedMin())),
                         ++context.scansInFlight <= LONG_POLLS_MAX ? LONG_POLL_MILLIS : SHORT_POLL_MILLIS,
                         state.consumer(),
                         !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key),
@@ -306,16 +305,14 @@ final class ScanPlanner {
     }
 
     private boolean needsMessages(PartitionKey key, StoredCursor cursor, int stock) {
-        var deliverable = state.index().deliverable;
+
         if (key.partition() == REDRIVE_PARTITION) {
             return cursor.getPosition() < cursor.getEndOffset()
-                    && deliverable.values().stream().mapToInt(Set::size).sum() < 3 * context.limits.readAhead();
+                    && state.index().deliverableCount() < 3 * context.limits.readAhead();
         }
+        MessageMap deliverable = state.index().deliverable.get(key);
         return (state.settings.ttlMillis() > 0 || hasDemand(key))
-                && deliverable
-                                .getOrDefault(key, Collections.emptyNavigableSet())
-                                .size()
-                        < stock;
+                && (deliverable == null || deliverable.size() < stock);
     }
 
     private boolean hasDemand(PartitionKey key) {
@@ -352,9 +349,11 @@ final class ScanPlanner {
         }
         Set<Long> redriven = new HashSet<>(cursor.getRedrivenOffsetsList());
         long next = track(
-                result.messages().stream()
-                        .filter(it -> !redriven.contains(it.getDeadLetterOffset()))
-                        .toList(),
+                redriven.isEmpty()
+                        ? result.messages()
+                        : result.messages().stream()
+                                .filter(it -> !redriven.contains(it.getDeadLetterOffset()))
+                                .toList(),
                 isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
         if (next > cursor.getPosition()) {
             state.write(pruned(cursor.toBuilder().setPosition(next)));
@@ -397,7 +396,7 @@ final class ScanPlanner {
         if (logStartOffset > logStarts.getOrDefault(partition, 0L)) {
             logStarts.put(partition, logStartOffset);
             state.finish(
-                    state.messages.values().stream()
+                    state.messages.stream()
                             .filter(message ->
                                     message.status() == Status.AVAILABLE || message.status() == Status.DELAYED)
                             .filter(message -> message.location().payloadOffset() < logStartOffset

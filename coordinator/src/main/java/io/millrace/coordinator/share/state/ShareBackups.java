@@ -32,7 +32,8 @@ public final class ShareBackups {
         var page = SharePortableState.newBuilder()
                 .putAllSettings(state.header.getOverridesMap())
                 .addAllCursors(state.cursors.values());
-        state.messages.tailMap(after, false).values().stream()
+        state.messages.stream()
+                .dropWhile(message -> message.sequence() <= after)
                 .limit(MESSAGES_MAX)
                 .forEach(message -> {
                     page.addMessages(message.stored.toBuilder().setDelivery(portableDelivery(message)));
@@ -68,7 +69,7 @@ public final class ShareBackups {
                 .filter(it -> !consumed.contains(it.getTopicId()))
                 .forEach(it -> newMessages.put(MessageLocation.of(it), it));
         // A page can be repeated, and must not add its messages twice.
-        state.messages.values().forEach(tracked -> newMessages.remove(tracked.location()));
+        state.messages.forEach(tracked -> newMessages.remove(tracked.location()));
         long addedCursors = newCursors.stream()
                 .filter(it -> !state.cursors.containsKey(ShareGroupState.keyOf(it)))
                 .count();

@@ -357,7 +357,7 @@ final class ShareGroup {
                         .setLeased(leased.getOrDefault(id, 0))));
 
         Map<PartitionKey, List<TrackedMessage>> tracked =
-                state.messages.values().stream().collect(Collectors.groupingBy(TrackedMessage::partition));
+                state.messages.stream().collect(Collectors.groupingBy(TrackedMessage::partition));
         state.cursors.forEach((key, cursor) -> {
             if (cursor.getDeadLetterTopicId() != 0) {
                 described.putRedrives(cursor.getDeadLetterTopicId(), cursor);

@@ -27,6 +27,7 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,7 +54,7 @@ final class ShareGroupState {
      * The unfinished messages by sequence, which is the order of delivery within a key. A new message has a higher
      * sequence than all others. Its status changes only as {@link #mayEnter} and {@link #mayFinish} allow.
      */
-    final NavigableMap<Long, TrackedMessage> messages = new TreeMap<>();
+    final MessageMap messages = new MessageMap();
 
     /**
      * The latest settlements, oldest first. A consumer that has lost a response repeats its settlement, and the lease
@@ -89,7 +90,7 @@ final class ShareGroupState {
     MessageIndex index() {
         if (index == null) {
             index = new MessageIndex(settings);
-            for (TrackedMessage message : messages.values()) {
+            for (TrackedMessage message : messages) {
                 index.add(message, context.nowMillis);
             }
         }
@@ -113,7 +114,7 @@ final class ShareGroupState {
                 long id = record.getTopicDeleted();
                 cursors.values().removeIf(cursor -> cursor.getTopicId() == id || cursor.getDeadLetterTopicId() == id);
                 // Messages that were redriven from a deleted dead-letter topic stay, until a read reports them lost.
-                messages.values().removeIf(message -> message.stored.getTopicId() == id);
+                removeMessages(message -> message.stored.getTopicId() == id);
                 index = null;
             }
             case RESET -> applyReset(record.getReset());
@@ -136,7 +137,7 @@ final class ShareGroupState {
 
     /** Returns the highest sequence in use, or 0. The sequences of finished messages above it are used again. */
     long lastSequence() {
-        return messages.isEmpty() ? 0 : messages.lastKey();
+        return messages.isEmpty() ? 0 : messages.last().sequence();
     }
 
     static PartitionKey keyOf(StoredCursor cursor) {
@@ -154,9 +155,12 @@ final class ShareGroupState {
     /** Ignores unknown sequences, because a truncated log can start after the record that added a message. */
     private void applyTransition(StoredTransition transition) {
         StoredDelivery delivery = transition.getDelivery();
-        for (Long sequence : transition.getSequencesList()) {
-            TrackedMessage message =
-                    delivery.getStatus() == Status.FINISHED ? messages.remove(sequence) : messages.get(sequence);
+        for (int i = 0; i < transition.getSequencesCount(); i++) {
+            long sequence = transition.getSequences(i);
+            TrackedMessage message = messages.get(sequence);
+            if (delivery.getStatus() == Status.FINISHED) {
+                messages.delete(sequence);
+            }
             if (message != null && index != null) {
                 index.transition(message, delivery, context.nowMillis);
             } else if (message != null) {
@@ -172,15 +176,20 @@ final class ShareGroupState {
         reset.getCursorsList().forEach(cursor -> changed.put(keyOf(cursor), cursor));
         cursors.keySet().removeIf(key -> removed.contains(key.topicId()));
         cursors.putAll(changed);
-        if (messages.values()
-                .removeIf(message -> message.status() != Status.FAILED
-                        && message.status() != Status.WRITING
-                        && (removed.contains(message.stored.getTopicId()) || changed.containsKey(message.source())))) {
+        if (removeMessages(message -> message.status() != Status.FAILED
+                && message.status() != Status.WRITING
+                && (removed.contains(message.stored.getTopicId()) || changed.containsKey(message.source())))) {
             index = null;
         }
         // Delivery counts start again, so an old receipt would confirm the settlement of a new lease that has expired.
         receipts.clear();
         receiptOffsets = 0;
+    }
+
+    private boolean removeMessages(Predicate<TrackedMessage> condition) {
+        List<TrackedMessage> removed = messages.stream().filter(condition).toList();
+        removed.forEach(message -> messages.delete(message.sequence()));
+        return !removed.isEmpty();
     }
 
     private void applyReceipt(StoredReceipt receipt) {
@@ -199,7 +208,7 @@ final class ShareGroupState {
         List<StoredShareRecord.Builder> records = new ArrayList<>();
         records.add(newRecord().setGroup(header));
         cursors.values().forEach(cursor -> records.add(newRecord().setCursor(cursor)));
-        for (Iterator<TrackedMessage> rest = messages.values().iterator(); rest.hasNext(); ) {
+        for (Iterator<TrackedMessage> rest = messages.iterator(); rest.hasNext(); ) {
             StoredShareMessages.Builder chunk = StoredShareMessages.newBuilder();
             while (rest.hasNext() && chunk.getMessagesCount() < MESSAGES_PER_RECORD) {
                 TrackedMessage message = rest.next();
@@ -233,16 +242,24 @@ final class ShareGroupState {
         write(newRecord().setCursor(cursor));
     }
 
-    /** Gives each message its next delivery state, with one record for each distinct state. */
+    /**
+     * Gives each message its next delivery state, with one record for each distinct state.
+     *
+     * @param next must depend only on the delivery state, because it is called once for a run of equal states
+     */
     void transition(Collection<TrackedMessage> targets, Function<TrackedMessage, StoredDelivery.Builder> next) {
         Map<StoredDelivery, StoredTransition.Builder> byDelivery = new LinkedHashMap<>();
+        StoredDelivery previous = null;
+        StoredTransition.Builder run = null;
         for (TrackedMessage message : targets) {
-            StoredDelivery delivery = next.apply(message).build();
-            InvariantViolation.check(mayEnter(message, delivery.getStatus()), name, "a message follows its life cycle");
-            byDelivery
-                    .computeIfAbsent(
-                            delivery, it -> StoredTransition.newBuilder().setDelivery(it))
-                    .addSequences(message.sequence());
+            if (run == null || !message.delivery.equals(previous)) {
+                previous = message.delivery;
+                run = byDelivery.computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder()
+                        .setDelivery(it));
+            }
+            InvariantViolation.check(
+                    mayEnter(message, run.getDelivery().getStatus()), name, "a message follows its life cycle");
+            run.addSequences(message.sequence());
         }
         byDelivery.values().forEach(transition -> write(newRecord().setTransition(transition)));
     }

@@ -327,7 +327,7 @@ public final class ShareStateMachine
         int leased = 0;
         int paused = 0;
         for (ShareGroup group : groups.values()) {
-            leased += group.state.index().leased().size();
+            leased += group.state.index().leaseCount();
             paused += group.state.header.getPaused() ? 1 : 0;
         }
         load = new Load((int) context.tracked.used(), leased, paused);

@@ -3,6 +3,7 @@ package io.millrace.coordinator.share.state;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.protocol.PartitionKey;
+import org.jspecify.annotations.Nullable;
 
 /** An unfinished message of a group, without its payload. Ordered by sequence. */
 final class TrackedMessage implements Comparable<TrackedMessage> {
@@ -10,8 +11,13 @@ final class TrackedMessage implements Comparable<TrackedMessage> {
     final StoredShareMessage stored;
 
     StoredDelivery delivery;
-    /** When the lease, the delay or the time to live ends. {@link MessageIndex} maintains it. */
+    /** When the lease, the delay or the time to live ends. {@link MessageTimers} maintains it. */
     long dueMillis = Long.MAX_VALUE;
+
+    // The neighbors with the same due time.
+    @Nullable TrackedMessage older;
+
+    @Nullable TrackedMessage newer;
 
     TrackedMessage(StoredShareMessage stored) {
         this.stored = stored;

@@ -9,7 +9,7 @@ import java.util.List;
 /**
  * The result of an internal read.
  *
- * @param records in offset order; they do not keep their batches in memory
+ * @param records in offset order; only those of a scan keep their batches in memory
  * @param stamps for each record, the stamp of its batch
  * @param nextOffset where to continue. A requested offset below it that has no record here is deleted, aborted or a
  *     transaction marker.

@@ -577,7 +577,7 @@ class ShareStateMachineTest {
         acquire("a", 1);
         var state = new ShareGroupState("g", new ShareContext(ShareLimits.DEFAULT));
         log.forEach(record -> state.apply(record.value()));
-        var blocked = List.of(state.messages.lastEntry().getValue());
+        var blocked = List.of(state.messages.last());
 
         assertThatThrownBy(() -> state.transition(blocked, message -> message.next(Status.LEASED)))
                 .isInstanceOf(InvariantViolation.class)
