@@ -59,7 +59,8 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                     ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax(), tls);
             return new BrokerListeners(
                     peers,
-                    new ClientListener(limits.clients(), tls.map(source -> ClientTls.create(source::newServerEngine))),
+                    new ClientListener(
+                            limits.clients(), tls.map(source -> ClientTls.create(source::newClientPortEngine))),
                     limits,
                     tls);
         } catch (RuntimeException e) {

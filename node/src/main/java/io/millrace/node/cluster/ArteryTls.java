@@ -9,7 +9,6 @@ import akka.remote.artery.tcp.SSLEngineProviderSetup;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.partition.hosting.BrokerRole;
 import io.millrace.partition.net.RateLimitedLog;
-import io.millrace.partition.raft.transport.PeerTls;
 import java.time.Duration;
 import java.util.OptionalInt;
 import javax.net.ssl.SSLEngine;
@@ -36,12 +35,12 @@ public final class ArteryTls implements SSLEngineProvider {
         OptionalInt brokerAt(String host, int port);
     }
 
-    private final PeerTls tls;
+    private final BrokerTls tls;
     private final ClusterPortHandshakes handshakes;
     private final Members members;
     private final RateLimitedLog log = new RateLimitedLog(LOG);
 
-    ArteryTls(PeerTls tls, ClusterPortHandshakes handshakes, Members members) {
+    ArteryTls(BrokerTls tls, ClusterPortHandshakes handshakes, Members members) {
         this.tls = tls;
         this.handshakes = handshakes;
         this.members = members;
@@ -56,7 +55,7 @@ public final class ArteryTls implements SSLEngineProvider {
                             DEADLINE_CHECK_INTERVAL,
                             handshakes::abortExpired,
                             system.dispatcher());
-            return new ArteryTls(new BrokerPeerTls(tls), handshakes, (host, port) -> brokerAt(system, host, port));
+            return new ArteryTls(tls, handshakes, (host, port) -> brokerAt(system, host, port));
         });
     }
 
@@ -71,14 +70,14 @@ public final class ArteryTls implements SSLEngineProvider {
 
     @Override
     public SSLEngine createServerSSLEngine(String hostname, int port) {
-        SSLEngine engine = tls.newServerEngine();
+        SSLEngine engine = tls.newPeerServerEngine();
         handshakes.onEngineCreated(() -> tls.brokerIdOf(engine.getSession()).isPresent());
         return engine;
     }
 
     @Override
     public SSLEngine createClientSSLEngine(String hostname, int port) {
-        return tls.newClientEngine(hostname, port);
+        return tls.newPeerClientEngine(hostname, port);
     }
 
     /** Checks an outbound connection. Akka sends nothing on it before this returns. */

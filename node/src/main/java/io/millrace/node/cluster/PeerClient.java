@@ -155,8 +155,7 @@ final class PeerClient {
             BrokerTls own = tls.orElseThrow();
             https.setSSLSocketFactory(own.peerSocketFactory());
             // A peer is identified by its broker id, not by its host name.
-            https.setHostnameVerifier((host, session) ->
-                    new BrokerPeerTls(own).brokerIdOf(session).isPresent());
+            https.setHostnameVerifier((host, session) -> own.brokerIdOf(session).isPresent());
         }
         connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
         connection.setReadTimeout(READ_TIMEOUT_MILLIS);

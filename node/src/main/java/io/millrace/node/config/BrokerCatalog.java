@@ -108,6 +108,7 @@ public final class BrokerCatalog {
             define("security.tls.client-ca", STATIC, TEXT),
             define("security.tls.reload-interval", STATIC, durations(ofMillis(100), ofDays(1))),
             define("security.tls.expiry-warning", STATIC, durations(ZERO, ofDays(3650))),
+            define("security.tls.provider", STATIC, either("auto", "jdk")),
             define("security.super-users", STATIC, LIST),
             define("security.initial-users", STATIC, LIST),
             define("security.oauth.jwks-url", STATIC, TEXT),

@@ -42,6 +42,7 @@ public record SecuritySettings(
      * @param ca the authorities of broker certificates
      * @param clientCa the authorities of client certificates, if they differ from {@code ca}
      * @param expiryWarning how long before a certificate expires the broker reports a health problem
+     * @param jdkOnly whether BoringSSL must not be used
      */
     public record Tls(
             Path certificate,
@@ -49,7 +50,8 @@ public record SecuritySettings(
             Path ca,
             Optional<Path> clientCa,
             Duration reloadInterval,
-            Duration expiryWarning) {}
+            Duration expiryWarning,
+            boolean jdkOnly) {}
 
     /** A user that is created when a cluster first runs with security. It has at most one credential per mechanism. */
     public record InitialUser(String name, boolean superUser, List<ScramCredential> credentials) {

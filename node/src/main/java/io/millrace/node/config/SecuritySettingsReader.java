@@ -80,7 +80,8 @@ final class SecuritySettingsReader {
                 requiredFile("security.tls.ca"),
                 file("security.tls.client-ca"),
                 config.duration("security.tls.reload-interval"),
-                config.duration("security.tls.expiry-warning"));
+                config.duration("security.tls.expiry-warning"),
+                config.string("security.tls.provider").equals("jdk"));
     }
 
     private Path requiredFile(String key) {

@@ -146,7 +146,7 @@ public final class DataDirectory implements AutoCloseable {
 
     /** Returns the directory into which native libraries are unpacked. */
     public Path nativeLibraries() {
-        return path.resolve("native");
+        return path.resolve(NativeLibraries.DIRECTORY);
     }
 
     /** Returns the random id that was generated when the directory was created. */

@@ -3,10 +3,13 @@ package io.millrace.node.storage;
 import io.millrace.partition.raft.journal.GroupCommitJournal;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionUnavailableException;
+import io.netty.handler.ssl.OpenSsl;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -18,6 +21,9 @@ import java.util.stream.Stream;
  * startup, instead of failing later on a client's request.
  */
 public final class NativeLibraries {
+    /** The subdirectory of the data directory. */
+    static final String DIRECTORY = "native";
+
     /** The system properties that set where each library is unpacked. */
     private static final List<String> DIRECTORY_PROPERTIES =
             List.of("library.leveldbjni.path", "org.xerial.snappy.tempdir", "ZstdTempFolder");
@@ -78,6 +84,31 @@ public final class NativeLibraries {
         } finally {
             unset.forEach(System::clearProperty);
             deleteFilesIn(directory); // a loaded library stays mapped
+        }
+    }
+
+    /**
+     * Loads BoringSSL, which is optional. Netty keeps the directory for all its later libraries, including those of an
+     * application that embeds a broker. The data directory is therefore only the fallback here.
+     *
+     * @return why the library is unavailable, or empty if it is loaded
+     */
+    public static synchronized Optional<String> loadBoringSsl(Path dataDirectory) {
+        Path mappings = Path.of("/proc/self/maps");
+        try {
+            if (Files.exists(mappings)
+                    && Files.readString(mappings, StandardCharsets.ISO_8859_1).contains("/ld-musl-")) {
+                return Optional.of("BoringSSL needs glibc, and this system has musl"); // an attempt can crash the JVM
+            }
+            if (!allowsExecution(Path.of(System.getProperty("java.io.tmpdir")))) {
+                System.getProperties()
+                        .putIfAbsent(
+                                "io.netty.native.workdir",
+                                dataDirectory.resolve(DIRECTORY).toString());
+            }
+            return Optional.ofNullable(OpenSsl.unavailabilityCause()).map(e -> "BoringSSL cannot be loaded: " + e);
+        } catch (IOException | LinkageError e) {
+            return Optional.of("BoringSSL cannot be loaded: " + e);
         }
     }
 

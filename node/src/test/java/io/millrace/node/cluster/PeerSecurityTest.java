@@ -166,7 +166,7 @@ class PeerSecurityTest {
 
     private boolean isAcceptedByArtery(SSLSession session, Endpoint address, OptionalInt member) {
         ArteryTls artery = new ArteryTls(
-                new BrokerPeerTls(tls),
+                tls,
                 new ClusterPortHandshakes(1, settings.cluster().receiveTimeout(), System::nanoTime),
                 (host, port) -> address.equals(new Endpoint(host, port)) ? member : OptionalInt.empty());
         return artery.verifyClientSession(address.host(), session).isEmpty();

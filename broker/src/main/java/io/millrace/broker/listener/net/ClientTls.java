@@ -22,7 +22,6 @@ public record ClientTls(Supplier<SSLEngine> engines, Executor handshakes) {
     private static final int WAITING_HANDSHAKES_MAX = 1_024;
 
     private static final long THREAD_IDLE_SECONDS = 10;
-    private static final String HTTP2 = "h2";
 
     /** Creates an instance with its own handshake threads, which end when they are idle. */
     public static ClientTls create(Supplier<SSLEngine> engines) {
@@ -40,9 +39,7 @@ public record ClientTls(Supplier<SSLEngine> engines, Executor handshakes) {
 
     /** Appends the TLS handlers to the pipeline of a new connection. */
     void install(ChannelPipeline pipeline, ClientConnection connection) {
-        SSLEngine engine = engines.get();
-        // gRPC clients require ALPN. The protocol is still detected from the first bytes, so others need none.
-        engine.setHandshakeApplicationProtocolSelector((unused, offered) -> offered.contains(HTTP2) ? HTTP2 : "");
-        new TlsConnection(pipeline.channel(), connection, engine, handshakes).addTo(pipeline);
+
+        new TlsConnection(pipeline.channel(), connection, engines.get(), handshakes).addTo(pipeline);
     }
 }

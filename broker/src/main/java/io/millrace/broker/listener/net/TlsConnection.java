@@ -6,8 +6,10 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.DecoderException;
+import io.netty.handler.ssl.ReferenceCountedOpenSslEngine;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.security.cert.CertificateException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import javax.net.ssl.SSLEngine;
@@ -33,10 +35,14 @@ final class TlsConnection extends ChannelInboundHandlerAdapter {
         this.channel = channel;
         this.connection = connection;
         this.handshakes = handshakes;
-        this.records = new TlsRecordDecoder(connection);
+        boolean isNative = engine instanceof ReferenceCountedOpenSslEngine;
+        this.records = new TlsRecordDecoder(connection, isNative);
         this.ssl = new SslHandler(engine, this::runEngineTask);
         ssl.setHandshakeTimeoutMillis(0); // ClientConnection has one deadline for TLS and the protocol's handshake
-        ssl.setWrapDataSize(RECORD_DATA_BYTES);
+        ssl.setCumulator(SslHandler.MERGE_CUMULATOR); // a list of tiny buffers would take more memory than is charged
+        if (!isNative) {
+            ssl.setWrapDataSize(RECORD_DATA_BYTES);
+        }
     }
 
     void addTo(ChannelPipeline pipeline) {
@@ -93,7 +99,9 @@ final class TlsConnection extends ChannelInboundHandlerAdapter {
         while (root.getCause() != null) {
             root = root.getCause();
         }
-        String message = String.valueOf(failure.getMessage());
+        // With BoringSSL, Netty wraps a rejected certificate in an exception with a generic message.
+        Throwable top = failure.getCause() instanceof CertificateException rejected ? rejected : failure;
+        String message = String.valueOf(top.getMessage());
         String reason = String.valueOf(root.getMessage());
         return ClientText.escape(message) + (message.contains(reason) ? "" : " (" + ClientText.escape(reason) + ")");
     }

@@ -12,8 +12,8 @@ import io.netty.channel.ChannelPromise;
  * The handler in front of Netty's {@code SslHandler}. It passes on only complete TLS records, and rejects plaintext.
  *
  * <p>{@code SslHandler} would keep a whole read buffer for a partial record, without any accounting. This handler keeps
- * only the bytes received, and charges them to the port's memory pool. It passes the records in heap buffers, because
- * JDK 17 decrypts direct buffers much more slowly.
+ * only the bytes received, and charges them to the port's memory pool. It passes direct buffers to BoringSSL, and heap
+ * buffers to the JDK, which decrypts direct ones much more slowly.
  *
  * <p>Confined to the connection's event loop.
  */
@@ -32,17 +32,20 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
     private static final byte[] EMPTY = new byte[0];
 
     private final ClientConnection connection;
+    private final boolean isNative;
     private final ReceiveMemoryPool.Account account;
 
     private byte[] partial = EMPTY;
     private boolean started;
     private boolean reading;
+    private boolean replied;
     private int unsentReplies;
     private boolean handshakeCompleted;
     /** The charge for the records before the end of the handshake, which pile up while a handshake task waits. */
     private long handshakeBytes;
 
-    TlsRecordDecoder(ClientConnection connection) {
+    TlsRecordDecoder(ClientConnection connection, boolean isNative) {
+        this.isNative = isNative;
         this.connection = connection;
         this.account = connection.receiveMemory().open(connection::memoryHolder, this::onEvicted);
     }
@@ -56,9 +59,14 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
     public void channelRead(ChannelHandlerContext context, Object message) {
         ByteBuf in = (ByteBuf) message;
         reading = true;
+        replied = false;
         try {
             if (context.channel().isOpen() && in.isReadable() && (started || checkFirstByte(context, in))) {
                 decode(context, in);
+            }
+            if (isNative && replied && handshakeCompleted) {
+                // The reply may be a fatal alert. Netty reports its cause only when it next uses the engine.
+                context.channel().flush();
             }
         } finally {
             reading = false;
@@ -73,6 +81,7 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
             var unused = context.write(message, promise);
             return;
         }
+        replied = true;
         unsentReplies++;
         var unused = context.write(message, promise.unvoid()).addListener(done -> unsentReplies--);
         if (unsentReplies == UNSENT_REPLIES_MAX) {
@@ -98,7 +107,9 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
     }
 
     private void decode(ChannelHandlerContext context, ByteBuf in) {
-        ByteBuf records = context.alloc().heapBuffer(partial.length + in.readableBytes());
+        int bytes = partial.length + in.readableBytes();
+        ByteBuf records =
+                isNative ? context.alloc().directBuffer(bytes) : context.alloc().heapBuffer(bytes);
         records.writeBytes(partial).writeBytes(in);
         int end = endOfCompleteRecords(records);
         if (end >= 0 && keepPartial(records, end) && end > 0) {

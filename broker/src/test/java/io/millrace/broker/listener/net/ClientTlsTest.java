@@ -14,6 +14,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.ssl.SslHandler;
+import io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -29,32 +30,42 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLEngine;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests TLS on the client port with in-memory channels and virtual time. */
+@ParameterizedClass
+@ValueSource(strings = {"auto", "jdk"})
 class ClientTlsTest implements ClientProtocol {
     private static final int MEMORY_BYTES = 40_000;
     private static final String TLS_13 = "TLSv1.3";
 
-    private static BrokerTls tls;
+    private final String provider;
+    private final List<EmbeddedChannel> channels = new ArrayList<>();
+    private BrokerTls tls;
 
     private final ClientConnectionRegistry registry = new ClientConnectionRegistry(
             new PortLimits(100, 100, Duration.ofMinutes(10), Duration.ofSeconds(30), MEMORY_BYTES), Long.MAX_VALUE);
     private final List<ClientConnection> installed = new ArrayList<>();
     private final List<Throwable> clientFailures = new ArrayList<>();
 
-    @BeforeAll
-    static void open(@TempDir Path directory) throws IOException {
-        tls = new TlsFixture(directory).open();
+    ClientTlsTest(String provider) {
+        this.provider = provider;
     }
 
-    @AfterAll
-    static void close() {
+    @BeforeEach
+    void open(@TempDir Path directory) throws IOException {
+        tls = new TlsFixture(directory, provider).open();
+    }
+
+    @AfterEach
+    void close() {
+        channels.forEach(EmbeddedChannel::finishAndReleaseAll);
         tls.close();
     }
 
@@ -125,7 +136,17 @@ class ClientTlsTest implements ClientProtocol {
 
         exchange(client, server);
 
-        assertThat(clientFailures).anyMatch(failure -> failure.toString().contains("Received fatal alert"));
+        assertThat(clientFailures).anyMatch(failure -> failure.toString().matches(".*fatal alert: \\w*certificate.*"));
+        assertClosed(server, CloseCause.TLS_ERROR);
+    }
+
+    @Test
+    void untrustedClientCertificateGetsACertificateAlert() {
+        EmbeddedChannel server = accept(Runnable::run);
+
+        exchange(client(TLS_13, Optional.of(TlsFixture.broker(TlsFixture.CLIENT_CA, 2))), server);
+
+        assertThat(clientFailures).anyMatch(failure -> failure.toString().matches(".*fatal alert: \\w*certificate.*"));
         assertClosed(server, CloseCause.TLS_ERROR);
     }
 
@@ -219,10 +240,29 @@ class ClientTlsTest implements ClientProtocol {
         assertThat(server.isOpen()).isTrue();
 
         updateKeys(client, TlsRecordDecoder.UNSENT_REPLIES_MAX);
-        exchange(client, server);
-
-        assertClosed(server, CloseCause.TLS_ERROR);
+        deliver(client, server);
+        if (provider.equals("jdk")) {
+            assertClosed(server, CloseCause.TLS_ERROR);
+        } else {
+            assertThat(drain(server).readableBytes())
+                    .as("BoringSSL merges the replies")
+                    .isLessThan(100);
+        }
         server.releaseInbound();
+    }
+
+    @Test
+    void engineIsFreedWhenAConnectionClosesDuringAHandshakeTask() {
+        List<Runnable> tasks = new ArrayList<>();
+        EmbeddedChannel server = accept(tasks::add);
+        SSLEngine engine = server.pipeline().get(SslHandler.class).engine();
+        server.writeInbound(drain(client(TLS_13, Optional.empty())));
+
+        var unused = server.pipeline().firstContext().close();
+        server.runPendingTasks();
+        tasks.get(0).run();
+
+        assertThat(ReferenceCountUtil.refCnt(engine)).isEqualTo(provider.equals("jdk") ? -1 : 0);
     }
 
     private static void updateKeys(EmbeddedChannel client, int count) throws IOException {
@@ -240,12 +280,13 @@ class ClientTlsTest implements ClientProtocol {
     }
 
     private EmbeddedChannel accept(Executor handshakes) {
-        return accept(Optional.of(new ClientTls(tls::newServerEngine, handshakes)));
+        return accept(Optional.of(new ClientTls(tls::newClientPortEngine, handshakes)));
     }
 
     private EmbeddedChannel accept(Optional<ClientTls> clientTls) {
         EmbeddedChannel server = new EmbeddedChannel();
         server.freezeTime();
+        channels.add(server);
         registry.accept(
                 server,
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 1),
@@ -261,12 +302,14 @@ class ClientTlsTest implements ClientProtocol {
         engine.setEnabledProtocols(new String[] {protocol});
         SslHandler ssl = new SslHandler(engine);
         ssl.setHandshakeTimeoutMillis(0);
-        return new EmbeddedChannel(ssl, new ChannelInboundHandlerAdapter() {
+        EmbeddedChannel client = new EmbeddedChannel(ssl, new ChannelInboundHandlerAdapter() {
             @Override
             public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
                 clientFailures.add(cause);
             }
         });
+        channels.add(client);
+        return client;
     }
 
     private static void exchange(EmbeddedChannel client, EmbeddedChannel server) {

@@ -2,6 +2,8 @@ package io.millrace.node.security.tls;
 
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SecuritySettings;
+import io.millrace.node.security.tls.BoringSslContexts.Role;
+import io.millrace.node.storage.NativeLibraries;
 import io.millrace.node.storage.StartupException;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertificateIdentity;
@@ -11,12 +13,14 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -28,6 +32,7 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,24 +42,16 @@ import org.slf4j.LoggerFactory;
  * <p>It reads the files periodically and compares their content, so it does not matter how they are replaced. New
  * files take effect together, and only if they are valid together. They apply to new connections only.
  *
+ * <p>The client and replication ports use BoringSSL if they can. Their engines must be released, which Netty's {@code
+ * SslHandler} does. Akka never releases an engine, so its ports always use the JDK.
+ *
  * <p>Thread-safe.
  */
 public final class BrokerTls implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BrokerTls.class);
 
-    /** The AEAD suites with forward secrecy, fastest first. */
-    private static final List<String> CIPHER_SUITES = List.of(
-            "TLS_AES_128_GCM_SHA256",
-            "TLS_AES_256_GCM_SHA384",
-            "TLS_CHACHA20_POLY1305_SHA256",
-            "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
-            "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
-            "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
-            "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
-            "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
-            "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256");
-
     private static final long REVOCATION_CHECK_MILLIS = 500;
+    private static final String HTTP2 = "h2";
 
     /** The files that hold certificates. */
     public enum CertificateFile {
@@ -78,7 +75,11 @@ public final class BrokerTls implements AutoCloseable {
     /** The certificate with which each other broker has last authenticated. Only the CA can add keys. */
     private final Map<Integer, CertificateId> peerCertificates = new ConcurrentHashMap<>();
 
+    /** Why BoringSSL cannot be used with any files. */
+    private final Optional<String> jdkReason;
+
     private volatile TlsContexts current;
+    private volatile Optional<BoringSslContexts> boringSsl = Optional.empty();
     private volatile Optional<String> reloadFailure = Optional.empty();
 
     private BrokerTls(
@@ -88,6 +89,9 @@ public final class BrokerTls implements AutoCloseable {
         this.listeners = listeners;
         this.revocations = new RevocationList(dataDirectory);
         this.current = load(settings, brokerId, revocations::contains);
+        this.jdkReason = settings.jdkOnly()
+                ? Optional.of("millrace.security.tls.provider is jdk")
+                : NativeLibraries.loadBoringSsl(dataDirectory);
     }
 
     /**
@@ -99,6 +103,7 @@ public final class BrokerTls implements AutoCloseable {
     public static Optional<BrokerTls> open(BrokerSettings settings) {
         return settings.security().tls().map(files -> {
             BrokerTls tls = new BrokerTls(files, settings.brokerId(), settings.clientListener(), settings.dataDir());
+            tls.selectProvider();
             tls.logLoaded();
             long millis = files.reloadInterval().toMillis();
             var unused = tls.reloader.scheduleWithFixedDelay(tls::reload, millis, millis, TimeUnit.MILLISECONDS);
@@ -143,7 +148,50 @@ public final class BrokerTls implements AutoCloseable {
         }
     }
 
-    /** Returns an engine for the client or HTTP port. A client may present a certificate, which must then be valid. */
+    /** Replaces BoringSSL's contexts with those for the current files. In between, new connections use the JDK. */
+    private void selectProvider() {
+        boringSsl.ifPresent(BoringSslContexts::close);
+        Optional<String> reason = jdkReason.or(() -> BoringSslContexts.findUnsupported(current.files())
+                .map(certificate -> "BoringSSL does not support the key of " + certificate.getSubjectX500Principal()
+                        + ". Set millrace.security.tls.provider to jdk on all brokers, so that they accept it"));
+        if (reason.isEmpty()) {
+            try {
+                boringSsl = Optional.of(new BoringSslContexts(current.files(), revocations::contains));
+            } catch (IOException | GeneralSecurityException | RuntimeException e) {
+                reason = Optional.of("BoringSSL cannot use the TLS files: " + e);
+            }
+        }
+        LOG.info(
+                "The TLS provider of the client and replication ports is {}",
+                reason.map(text -> "the JDK, because " + text).orElse("BoringSSL"));
+    }
+
+    /** Returns an engine with the rules of {@link #newServerEngine}. It also supports ALPN, which gRPC requires. */
+    public SSLEngine newClientPortEngine() {
+        return newBoringSslEngine(Role.CLIENT_PORT, null, -1).orElseGet(() -> {
+            SSLEngine engine = newServerEngine();
+            engine.setHandshakeApplicationProtocolSelector((unused, offered) -> offered.contains(HTTP2) ? HTTP2 : "");
+            return engine;
+        });
+    }
+
+    /** Returns an engine with the rules of {@link #newPeerServerEngine}. */
+    public SSLEngine newReplicationServerEngine() {
+        return newBoringSslEngine(Role.REPLICATION_SERVER, null, -1).orElseGet(this::newPeerServerEngine);
+    }
+
+    /** Returns an engine with the rules of {@link #newPeerClientEngine}. */
+    public SSLEngine newReplicationClientEngine(String host, int port) {
+        return newBoringSslEngine(Role.REPLICATION_CLIENT, host, port).orElseGet(() -> newPeerClientEngine(host, port));
+    }
+
+    private Optional<SSLEngine> newBoringSslEngine(Role role, @Nullable String host, int port) {
+        Optional<SSLEngine> engine = boringSsl.flatMap(contexts -> contexts.newEngine(role, host, port));
+        engine.ifPresent(revocations::track);
+        return engine;
+    }
+
+    /** Returns an engine for the HTTP port. A client may present a certificate, which must then be valid. */
     public SSLEngine newServerEngine() {
         SSLEngine engine = configure(current.clients().createSSLEngine(), false);
         engine.setWantClientAuth(true);
@@ -172,7 +220,7 @@ public final class BrokerTls implements AutoCloseable {
         engine.setUseClientMode(isClient);
         SSLParameters parameters = engine.getSSLParameters();
         parameters.setProtocols(TlsStores.PROTOCOLS.toArray(String[]::new));
-        parameters.setCipherSuites(CIPHER_SUITES.toArray(String[]::new));
+        parameters.setCipherSuites(TlsContexts.CIPHER_SUITES.toArray(String[]::new));
         parameters.setUseCipherSuitesOrder(true);
         engine.setSSLParameters(parameters);
         return engine;
@@ -190,6 +238,14 @@ public final class BrokerTls implements AutoCloseable {
         accepted.ifPresent(certificate -> CertificateIdentity.brokerId(certificate)
                 .ifPresent(id -> peerCertificates.put(id, CertificateId.of(certificate))));
         return accepted.flatMap(CertificateIdentity::principal);
+    }
+
+    /** Returns the id of the broker that {@link #principalOf} finds. */
+    public OptionalInt brokerIdOf(SSLSession session) {
+        return principalOf(session).stream()
+                .filter(principal -> principal.type().equals(Principal.BROKER))
+                .mapToInt(principal -> Integer.parseInt(principal.name()))
+                .findFirst();
     }
 
     public RevocationList revocations() {
@@ -243,8 +299,9 @@ public final class BrokerTls implements AutoCloseable {
     public synchronized void reload() {
         try {
             TlsFiles files = TlsFiles.read(settings);
-            if (!files.equals(current.files())) {
+            if (!files.equals(current.files()) && !reloader.isShutdown()) {
                 current = TlsContexts.create(files, brokerId, revocations::contains);
+                selectProvider();
                 logLoaded();
             }
             reloadFailure = Optional.empty();
@@ -284,10 +341,11 @@ public final class BrokerTls implements AutoCloseable {
         return name.equalsIgnoreCase(host) || name.equalsIgnoreCase(host.replaceFirst("^[^.]+\\.", "*."));
     }
 
-    /** Stops reloading. Engines can still be created. */
+    /** Stops reloading. Engines can still be created, but only the JDK's. */
     @Override
-    public void close() {
+    public synchronized void close() {
         reloader.shutdown();
+        boringSsl.ifPresent(BoringSslContexts::close);
         revocations.refresh();
     }
 }

@@ -57,7 +57,7 @@ final class CertificateTrust extends X509ExtendedTrustManager {
     private void checkNotRevoked(X509Certificate certificate) throws CertificateException {
         CertificateId id = CertificateId.of(certificate);
         if (isRevoked.test(id)) {
-            // The cause makes the JDK send the alert certificate_revoked.
+            // The cause makes both providers send the alert certificate_revoked.
             throw new CertificateException(
                     "The certificate " + id.serialNumber() + " is revoked",
                     new CertPathValidatorException(

@@ -32,6 +32,10 @@ public final class TlsFixture {
     public final BrokerSettings settings;
 
     public TlsFixture(Path directory) throws IOException {
+        this(directory, "auto");
+    }
+
+    public TlsFixture(Path directory, String provider) throws IOException {
         certificate = directory.resolve("cert.pem");
         key = directory.resolve("key.pem");
         ca = directory.resolve("ca.pem");
@@ -43,13 +47,24 @@ public final class TlsFixture {
                 Optional.empty(),
                 Map.of(),
                 Map.of(
-                        "millrace.security.enabled", "true",
-                        "millrace.security.super-users", "User:ops",
-                        "millrace.security.tls.certificate", certificate.toString(),
-                        "millrace.security.tls.key", key.toString(),
-                        "millrace.security.tls.ca", ca.toString(),
-                        "millrace.security.tls.client-ca", clientCa.toString(),
-                        "millrace.security.tls.reload-interval", "1 day"));
+                        "millrace.security.enabled",
+                        "true",
+                        "millrace.data-dir",
+                        directory.toString(),
+                        "millrace.security.tls.provider",
+                        provider,
+                        "millrace.security.super-users",
+                        "User:ops",
+                        "millrace.security.tls.certificate",
+                        certificate.toString(),
+                        "millrace.security.tls.key",
+                        key.toString(),
+                        "millrace.security.tls.ca",
+                        ca.toString(),
+                        "millrace.security.tls.client-ca",
+                        clientCa.toString(),
+                        "millrace.security.tls.reload-interval",
+                        "1 day"));
     }
 
     public BrokerTls open() {

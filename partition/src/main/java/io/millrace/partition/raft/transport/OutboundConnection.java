@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * frames into direct buffers, but only while the socket accepts data. Many small frames therefore share one write, and
  * a slow peer holds little direct memory.
  *
- * <p>With TLS, the buffers are on the heap, where the JDK encrypts fastest, and they fill whole TLS records. Nothing is
+ * <p>With the JDK's TLS, the buffers are on the heap, where it encrypts fastest. They fill whole records. Nothing is
  * sent before the certificate has proved that the other side is the expected broker.
  *
  * <p>The peer responds with a {@link Heartbeat}, which must reach this handler as one buffer.
@@ -91,7 +91,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
                 return;
             }
             int bytes = (int) Math.min(queue.bytes(), WRITE_BYTES_MAX);
-            ByteBuf buffer = tls == null
+            ByteBuf buffer = tls == null || tls.isNative()
                     ? channel.alloc().directBuffer(bytes, bytes)
                     : channel.alloc().heapBuffer(bytes, bytes);
             queue.drainTo(buffer);

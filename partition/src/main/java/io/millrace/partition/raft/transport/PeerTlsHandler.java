@@ -5,8 +5,10 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
 import io.netty.handler.ssl.NotSslRecordException;
+import io.netty.handler.ssl.ReferenceCountedOpenSslEngine;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import java.security.cert.CertificateException;
 import java.util.OptionalInt;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
@@ -29,7 +31,7 @@ final class PeerTlsHandler extends SslHandler {
     private final PeerTls tls;
     private long handshakeBytes;
 
-    /** @param handshakes runs the key exchange and the certificate checks, which take milliseconds */
+    /** @param handshakes runs the signing and the certificate checks, which take milliseconds */
     PeerTlsHandler(PeerTls tls, SSLEngine engine, Channel channel, Executor handshakes) {
         super(
                 engine,
@@ -40,6 +42,12 @@ final class PeerTlsHandler extends SslHandler {
                 }));
         this.tls = tls;
         setHandshakeTimeoutMillis(0);
+        setCumulator(MERGE_CUMULATOR); // with BoringSSL, Netty would keep a read buffer for each byte of a slow sender
+    }
+
+    /** Returns whether the engine is BoringSSL's, which needs direct buffers. */
+    boolean isNative() {
+        return engine() instanceof ReferenceCountedOpenSslEngine;
     }
 
     /** Returns an executor with at most one thread. A connection is closed if its task does not fit into the queue. */
@@ -70,9 +78,11 @@ final class PeerTlsHandler extends SslHandler {
 
     /** Describes a TLS failure for the log, without the bytes that were received. */
     static String describe(SSLException failure) {
+        // With BoringSSL, only the cause says why a certificate was rejected.
+        Throwable reason = failure.getCause() instanceof CertificateException rejected ? rejected : failure;
         return failure instanceof NotSslRecordException
                 ? "The other side does not use TLS. Set millrace.security.enabled to the same value on all brokers"
-                : "TLS failed: " + failure.getMessage();
+                : "TLS failed: " + reason.getMessage();
     }
 
     @Override
