@@ -38,6 +38,7 @@ import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.FrequentCheck;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,9 +66,11 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     /** @param listener the listener's setting and address, for the error message */
     private record BindFailed(String listener, Throwable cause) implements Command {}
 
+    /** @param bootstrapDelay the part of that delay that has not passed yet */
+    private record HttpPortBound(Duration bootstrapDelay) implements Command {}
+
     private enum Event implements Command {
         CLIENT_PORT_BOUND,
-        HTTP_PORT_BOUND,
         CLUSTER_FOUND,
         JOINED,
         REJOIN
@@ -157,6 +160,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         ? Event.CLIENT_PORT_BOUND
                         : new BindFailed(
                                 "millrace.client (" + settings.clientListener().address() + ")", failure));
+        Duration bootstrapDelay = settings.cluster().bootstrapDelay().minus(resources.earlyProbes.releasePort());
         context.pipeToSelf(
                 ManagementServer.bind(
                         system,
@@ -166,7 +170,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         resources.tls(),
                         resources.metrics.capacities()),
                 (binding, failure) -> failure == null
-                        ? Event.HTTP_PORT_BOUND
+                        ? new HttpPortBound(bootstrapDelay)
                         : new BindFailed("millrace.http (" + settings.http().address() + ")", failure));
     }
 
@@ -174,7 +178,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessageEquals(Event.CLIENT_PORT_BOUND, this::onClientPortBound)
-                .onMessageEquals(Event.HTTP_PORT_BOUND, this::onHttpPortBound)
+                .onMessage(HttpPortBound.class, this::onHttpPortBound)
                 .onMessage(BindFailed.class, this::onBindFailed)
                 .onMessage(FormationFailed.class, this::onFormationFailed)
                 .onMessageEquals(Event.JOINED, this::onJoined)
@@ -203,13 +207,15 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     }
 
     /** Cluster formation needs the HTTP port, where peers ask whether this broker belongs to a cluster. */
-    private Behavior<Command> onHttpPortBound() {
+    private Behavior<Command> onHttpPortBound(HttpPortBound bound) {
+        resources.earlyProbes.close();
         ActorRef<Command> self = getContext().getSelf();
         getContext()
                 .spawn(
                         ClusterFormation.create(
                                 resources.bootstrap,
                                 resources.listeners.peers(),
+                                bound.bootstrapDelay(),
                                 () -> self.tell(Event.CLUSTER_FOUND),
                                 cause -> self.tell(new FormationFailed(cause))),
                         "cluster-formation");

@@ -10,6 +10,7 @@ import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.ArteryTls;
 import io.millrace.node.cluster.BootstrapService;
+import io.millrace.node.cluster.EarlyProbes;
 import io.millrace.node.cluster.membership.AkkaMembers;
 import io.millrace.node.cluster.membership.RejoinPolicy;
 import io.millrace.node.config.BrokerSettings;
@@ -33,6 +34,7 @@ final class ProcessResources implements AutoCloseable {
     final BootstrapService bootstrap;
     final BrokerMetrics metrics;
     final AuditLog audit;
+    final EarlyProbes earlyProbes = new EarlyProbes();
     final Readiness readiness = new Readiness();
     final ManagementBackend management = new ManagementBackend();
     final MetadataView metadata = new MetadataView();
@@ -61,6 +63,8 @@ final class ProcessResources implements AutoCloseable {
             listeners.enforceRevocations(metadata);
             this.bootstrap = new BootstrapService(
                     settings, dataDirectory, tls(), listeners.peers().self(), liveness);
+            closers.push(earlyProbes::close);
+            earlyProbes.start(bootstrap);
         } catch (RuntimeException e) {
             close();
             throw e;

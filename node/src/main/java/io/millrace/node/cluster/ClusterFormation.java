@@ -40,7 +40,7 @@ import java.util.stream.Stream;
  * keeps one with an empty data directory from bootstrapping; see {@link BootstrapService#noteRequest}.
  */
 public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Command> {
-    private static final Duration PROBE_INTERVAL = Duration.ofMillis(250);
+    static final Duration PROBE_INTERVAL = Duration.ofMillis(250);
     private static final Duration DNS_INTERVAL = Duration.ofSeconds(1);
     private static final Duration DNS_TIMEOUT = Duration.ofSeconds(3);
 
@@ -52,7 +52,8 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
 
     private enum Tick implements Command {
         PROBE,
-        RESOLVE
+        RESOLVE,
+        DELAY_PASSED
     }
 
     private record Probed(Endpoint contact, Optional<BrokerStatus> status) implements Command {}
@@ -65,6 +66,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     private final BrokerSettings.Cluster settings;
     private final Consumer<RuntimeException> onRefusal;
     private final PeerConnections connections;
+    private final Duration bootstrapDelay;
     private final Runnable onChecked;
     private final PeerClient client;
 
@@ -85,6 +87,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     /**
      * Creates the behavior. Spawn it once the HTTP port is open.
      *
+     * @param bootstrapDelay what {@link EarlyProbes} has left of {@code cluster.bootstrap-delay}; may be negative
      * @param onChecked called once, when the broker knows its cluster and has found no reason to exit
      * @param onRefusal receives an {@link InvalidSettingsException} or a {@link StartupException} if the broker must
      *     exit
@@ -92,6 +95,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     public static Behavior<Command> create(
             BootstrapService service,
             PeerConnections connections,
+            Duration bootstrapDelay,
             Runnable onChecked,
             Consumer<RuntimeException> onRefusal) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
@@ -99,7 +103,11 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
             if (service.settings().cluster().seedsDns().isPresent()) {
                 timers.startTimerWithFixedDelay(Tick.RESOLVE, Duration.ZERO, DNS_INTERVAL);
             }
-            return new ClusterFormation(context, service, connections, onChecked, onRefusal);
+            var formation = new ClusterFormation(context, service, connections, bootstrapDelay, onChecked, onRefusal);
+            if (!bootstrapDelay.isNegative()) {
+                timers.startSingleTimer(Tick.DELAY_PASSED, bootstrapDelay);
+            }
+            return formation;
         }));
     }
 
@@ -107,6 +115,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
             ActorContext<Command> context,
             BootstrapService service,
             PeerConnections connections,
+            Duration bootstrapDelay,
             Runnable onChecked,
             Consumer<RuntimeException> onRefusal) {
         super(context);
@@ -115,6 +124,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         this.settings = service.settings().cluster();
         this.onRefusal = onRefusal;
         this.connections = connections;
+        this.bootstrapDelay = bootstrapDelay;
         this.onChecked = onChecked;
         this.client = new PeerClient(context.getSystem(), service.tls());
     }
@@ -124,6 +134,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         return newReceiveBuilder()
                 .onMessageEquals(Tick.PROBE, this::onProbe)
                 .onMessageEquals(Tick.RESOLVE, this::onResolve)
+                .onMessageEquals(Tick.DELAY_PASSED, this::decide)
                 .onMessage(Probed.class, this::onProbed)
                 .onMessage(Resolved.class, this::onResolved)
                 .onMessage(Supported.class, this::onSupported)
@@ -258,10 +269,9 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         }
         Set<Endpoint> contacts = contacts().keySet();
         responses.keySet().retainAll(contacts);
-        boolean hasSeeds = !settings.seeds().isEmpty() || settings.seedsDns().isPresent();
         FormationRules rules = new FormationRules(
-                self, hasSeeds, seeds(), contacts, Map.copyOf(responses), client.securityMismatches());
-        FormationRules.Step step = rules.next(searched(), settings.bootstrapDelay());
+                self, settings.hasSeeds(), seeds(), contacts, Map.copyOf(responses), client.securityMismatches());
+        FormationRules.Step step = rules.next(searched(), bootstrapDelay);
         if (step instanceof FormationRules.Wait wait) {
             return waitBecause(wait.reason());
         } else if (step instanceof FormationRules.Refuse refusal) {

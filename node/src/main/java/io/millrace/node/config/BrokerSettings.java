@@ -208,6 +208,11 @@ public record BrokerSettings(
         public HostPort replicationBind() {
             return new HostPort(bind.host(), bindReplicationPort);
         }
+
+        /** Returns whether seeds are configured, by a list or by a DNS name. */
+        public boolean hasSeeds() {
+            return !seeds.isEmpty() || seedsDns.isPresent();
+        }
     }
 
     /**
