@@ -194,6 +194,8 @@ millrace {
     replication-port = $(replication_port "$id")
     seeds = [${seeds#, }]
     metadata-voters = $voters
+    # Every broker is a seed, so the responses of the seeds show whether a cluster exists.
+    bootstrap-delay = 0
   }
   client { host = "127.0.0.1", port = $(client_port "$id") }
   http { host = "127.0.0.1", port = $(http_port "$id") }
@@ -202,7 +204,7 @@ EOF
 }
 
 # Creates class data sharing archives (JEP 350) once per build, by running a temporary broker and one command. With
-# them, three brokers on two cores are ready in 11 s instead of 18. A failure here only makes startup slower.
+# them, a broker starts in about two thirds of the time. A failure here only makes startup slower.
 create_archives() {
   [ "$(running_count)" -eq 0 ] || return 0
   if [ "$BROKER_ARCHIVE" -nt "$BROKER_JAR" ] && [ "$CLI_ARCHIVE" -nt "$CLI_JAR" ]; then return 0; fi
