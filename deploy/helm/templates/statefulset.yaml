@@ -49,7 +49,6 @@ spec:
           command: [sh, /etc/millrace/config/start.sh]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: XDG_CACHE_HOME, value: /tmp}
             - {name: MILLRACE_JAVA_OPTS, value: {{ quote .Values.javaOptions }}}
           securityContext:
             allowPrivilegeEscalation: false
