@@ -126,6 +126,9 @@ public final class BrokerGauges {
 
     private void replicationPort() {
         PeerConnections peers = sources.peerConnections();
+        FunctionCounter.builder("millrace.peer.frames.sent", peers, PeerConnections::framesSent)
+                .description("Frames sent or relayed to other brokers, excluding the heartbeats of connections.")
+                .register(registry);
         gauge(
                 "millrace.receive.buffer.bytes",
                 "Memory held by input that is partly received or not yet processed, in bytes, for each port.",

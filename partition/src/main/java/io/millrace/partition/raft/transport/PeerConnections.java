@@ -125,6 +125,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private final ExecutorService outboundHandshakes;
 
     private final Map<Integer, Peer> peers = new ConcurrentHashMap<>();
+    private final LongAdder framesSent = new LongAdder();
     private final LongAdder framesDropped = new LongAdder();
     private final PeerRejections rejections = new PeerRejections();
     private final ReceiveMemoryPool receiveMemory;
@@ -234,6 +235,11 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return (int) routes().values().stream().filter(PeerRoute::isDirect).count();
     }
 
+    /** Returns the number of frames queued for sending since startup, including relayed ones. */
+    public long framesSent() {
+        return framesSent.sum();
+    }
+
     /** Returns the number of frames dropped since startup because a send or receive queue was full. */
     public long framesDropped() {
         return framesDropped.sum();
@@ -281,6 +287,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
             return false;
         }
         connection.send(header.group(), header.prependTo(message));
+        framesSent.increment();
         return true;
     }
 
