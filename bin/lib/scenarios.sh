@@ -4,15 +4,14 @@
 
 usage() {
   cat <<'TEXT'
-Usage: bin/bench scenarios [SCENARIO...] [--runs N] [--partitions N] [--mebibytes N]
+Usage: bin/bench scenarios SCENARIO... [--runs N] [--partitions N] [--mebibytes N]
 
-Scenarios (default: start):
-  start        time until three brokers are ready
+Scenarios:
   idle         CPU time and heap of three brokers with --partitions idle partitions (needs jcmd from the JDK)
   rebuild      time to rebuild a lost replica of --mebibytes
   readers      load on a leader while six consumers read --mebibytes from it, or from its followers
 
-  --runs N         runs of start, rebuild and readers; default: 3
+  --runs N         runs of rebuild and readers; default: 3
   --partitions N   default: 1000
   --mebibytes N    default: 1024
 TEXT
@@ -28,12 +27,12 @@ while [ $# -gt 0 ]; do
       printf -v "${1#--}" %s "$2"
       shift 2
       ;;
-    start | idle | rebuild | readers) scenarios+=("$1") && shift ;;
+    idle | rebuild | readers) scenarios+=("$1") && shift ;;
     -h | --help) usage && exit 0 ;;
     *) usage >&2 && exit 2 ;;
   esac
 done
-[ ${#scenarios[@]} -gt 0 ] || scenarios=(start)
+[ ${#scenarios[@]} -gt 0 ] || { usage >&2 && exit 2; }
 
 data="$(mktemp -d)"
 base=9392 http=9492 cluster=9592
@@ -55,15 +54,6 @@ pid_of() { cat "$data/broker-$1/broker.pid"; }
 # Prints the response of an HTTP API path on one line. The arguments are the port and the path.
 page() { curl -s -m 10 "http://127.0.0.1:$1/api/v1/$2" | tr -d ' \n'; }
 leader_of() { bin/millrace topic describe "$1" --json | sed 's/.*"leader":\([0-9]*\).*/\1/'; }
-
-start() {
-  quickstart stop >/dev/null
-  for _ in $(seq "$runs"); do
-    quickstart 2>/dev/null | sed -n 's/^ *\([0-9.]*\) s  broker [0-9]: ready$/\1/p' | tail -n 1
-    quickstart stop >/dev/null
-  done | spread "three brokers from start to all ready, s"
-  quickstart >/dev/null
-}
 
 # The CPU time of all brokers, in hundredths of a second.
 used() { for id in 1 2 3; do awk '{ print $14 + $15 }' "/proc/$(pid_of $id)/stat"; done | awk '{ s += $1 } END { print s }'; }

@@ -47,6 +47,7 @@ import picocli.CommandLine.Parameters;
             "",
             "Systems: millrace (native protocol), millrace-unflushed (flush.policy=os), millrace-grpc,"
                     + " millrace-kafka (Kafka's client), millrace-secure (TLS, password, ACLs),"
+                    + " millrace-baseline and millrace-baseline-kafka (the brokers of --baseline; only if named),"
                     + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"
                     + " nats-flushed (sync_interval: always; requires nats-server 2.10 or later).",
             "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 1KiB-300p, 100B-1p, 100B-12p (throughput), latency"
@@ -81,8 +82,6 @@ public final class BenchMain implements Callable<Integer> {
      */
     private static final int PACED_WARM_UP_FACTOR = 4;
 
-    private static final Duration SETTLE_TIME = Duration.ofSeconds(5);
-
     @Parameters(
             arity = "0..1",
             paramLabel = "WORK",
@@ -111,7 +110,7 @@ public final class BenchMain implements Callable<Integer> {
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            description = "Duration of each measurement in seconds. Default: 15.")
+            description = "Duration of each measurement in seconds; at least 10 for 'queues'. Default: 15.")
     private int seconds = 15;
 
     @Option(
@@ -139,7 +138,19 @@ public final class BenchMain implements Callable<Integer> {
                     "A smoke test: one run of 5 s per scenario with a short warm-up. The numbers are not meaningful.")
     private boolean quick;
 
-    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+99. Default: 9692.")
+    @Option(
+            names = "--baseline",
+            paramLabel = "DIR",
+            description = "The built checkout whose brokers millrace-baseline runs. Default: this one.")
+    private @Nullable Path baseline;
+
+    @Option(
+            names = "--baseline-java-options",
+            paramLabel = "OPTIONS",
+            description = "Extra JVM options for the brokers of millrace-baseline, separated by spaces.")
+    private String baselineJavaOptions = "";
+
+    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+139. Default: 9692.")
     private int basePort = 9_692;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -256,12 +267,15 @@ public final class BenchMain implements Callable<Integer> {
 
     private ServerCluster createCluster(ClusterKind kind) {
         Path own = created(directoryOf(kind));
+        int port = basePort + servers.size() * ServerCluster.PORTS;
         return switch (kind) {
-            case MILLRACE -> new MillraceCluster(home, own, basePort, false);
-            case MILLRACE_SECURE -> new MillraceCluster(home, own, basePort + 4 * ServerCluster.PORTS, true);
-            case KAFKA -> new KafkaCluster(kafkaVersion, home, own, basePort + ServerCluster.PORTS);
-            case NATS -> new NatsCluster(false, own, basePort + 2 * ServerCluster.PORTS);
-            case NATS_FLUSHED -> new NatsCluster(true, own, basePort + 3 * ServerCluster.PORTS);
+            case MILLRACE -> new MillraceCluster(home, "", own, port, false);
+            case MILLRACE_SECURE -> new MillraceCluster(home, "", own, port, true);
+            case MILLRACE_BASELINE ->
+                new MillraceCluster(Objects.requireNonNullElse(baseline, home), baselineJavaOptions, own, port, false);
+            case KAFKA, KAFKA_FLUSHED -> new KafkaCluster(kafkaVersion, home, own, port);
+            case NATS -> new NatsCluster(false, own, port);
+            case NATS_FLUSHED -> new NatsCluster(true, own, port);
         };
     }
 
@@ -281,8 +295,8 @@ public final class BenchMain implements Callable<Integer> {
     private void awaitReady(SystemUnderTest system) throws Exception {
         long deadline = System.nanoTime() + READY_TIMEOUT.toNanos();
         while (!stopping) {
-            String problem = execute(task(system, Scenario.BATCH, Scenario.BATCH.partitions, 0, 0), system)
-                    .problem();
+            Task probe = new Task("ready" + topics++, false, Scenario.Kind.READY, 0, 0, 0, 0, 0, List.of(), "");
+            String problem = execute(probe, system).problem();
             if (problem == null) {
                 return;
             }
@@ -303,9 +317,9 @@ public final class BenchMain implements Callable<Integer> {
     private synchronized void stop() {
         stopping = true;
         try {
-            ProcessGroup.signal("CONT", allPids());
+            ProcessGroup.signal("KILL", allPids()); // A clean stop is slow, and the data is not needed.
         } catch (IOException e) {
-            log("cannot resume the paused processes: %s", e);
+            log("cannot kill the processes: %s", e);
         }
         List<AutoCloseable> started = new ArrayList<>(drivers.values());
         started.addAll(servers.values());
@@ -356,14 +370,12 @@ public final class BenchMain implements Callable<Integer> {
                 int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
                 log("warming up %s: %s, %d s", system, scenario, total);
                 for (int remaining = total; remaining > 0 && !stopping; remaining -= WARM_UP_ROUND_SECONDS) {
-                    run(
-                            task(
-                                    system,
-                                    scenario,
-                                    PARTITIONS_TO_WARM_UP,
-                                    Math.min(remaining, WARM_UP_ROUND_SECONDS),
-                                    1),
-                            system);
+                    int round = Math.min(remaining, WARM_UP_ROUND_SECONDS);
+                    // The warm-up within a queue's task ends after a part of the backlog.
+                    Task task = scenario == Scenario.QUEUES
+                            ? task(system, scenario, scenario.partitions, 0, round)
+                            : task(system, scenario, PARTITIONS_TO_WARM_UP, round, 1);
+                    run(task, system);
                 }
             }
         }
@@ -378,8 +390,10 @@ public final class BenchMain implements Callable<Integer> {
                                 .count())
                         .sum();
         List<SystemUnderTest> order = new ArrayList<>(measured);
-        for (int repetition = 0; repetition < runs; repetition++) {
-            for (Scenario scenario : scenarios) {
+        for (Scenario scenario : scenarios) {
+            int duration =
+                    scenario == Scenario.QUEUES && !quick ? Math.max(seconds, QueueScenario.SECONDS_MIN) : seconds;
+            for (int repetition = 0; repetition < runs; repetition++) {
                 for (SystemUnderTest system : order) {
                     if (stopping) {
                         return;
@@ -388,14 +402,14 @@ public final class BenchMain implements Callable<Integer> {
                         continue;
                     }
                     TaskResult result =
-                            run(task(system, scenario, scenario.partitions, warmUpSeconds, seconds), system);
+                            run(task(system, scenario, scenario.partitions, warmUpSeconds, duration), system);
                     results.add(new Measurement(repetition, scenario, system, result));
                     log(
                             "%d/%d  run %d  %-9s %-18s %s",
                             ++count, total, repetition + 1, scenario, system, summary(scenario, result));
                 }
+                Collections.rotate(order, 1);
             }
-            Collections.rotate(order, 1);
         }
     }
 
@@ -412,7 +426,6 @@ public final class BenchMain implements Callable<Integer> {
 
     private TaskResult run(Task task, SystemUnderTest system) throws Exception {
         switchTo(system);
-        new ProcessBuilder("sync").start().waitFor();
         TaskResult result = execute(task, system);
         if (result.problem() != null && !stopping) {
             problems.add(system + ", " + task.kind() + ": " + result.problem());
@@ -422,19 +435,18 @@ public final class BenchMain implements Callable<Integer> {
 
     /**
      * Pauses all other systems. On two cores, the background work of idle servers doubles another system's p99 latency.
-     * The resumed system gets time to elect leaders and renew sessions.
+     * The driver waits until the resumed system is idle.
      */
     private void switchTo(SystemUnderTest system) throws Exception {
         if (system != activeSystem) {
             resumeOnly(system);
             awaitReady(system);
-            Thread.sleep(SETTLE_TIME.toMillis());
         }
     }
 
     private synchronized void resumeOnly(SystemUnderTest system) throws IOException {
         if (stopping) {
-            return; // a paused process could not be stopped
+            return;
         }
         List<Long> own = pidsOf(system);
         ProcessGroup.signal(
@@ -450,17 +462,21 @@ public final class BenchMain implements Callable<Integer> {
                 .toList();
     }
 
+    private DriverProcess driverOf(SystemUnderTest system) {
+        return Objects.requireNonNull(drivers.get(system));
+    }
+
     private List<Long> pidsOf(SystemUnderTest system) {
         List<Long> pids = new ArrayList<>(
                 Objects.requireNonNull(servers.get(system.servers)).pids());
-        pids.add(Objects.requireNonNull(drivers.get(system)).pid());
+        pids.add(driverOf(system).pid());
         return pids;
     }
 
     /** Runs a task in the system's client process. If that process has died, it is replaced by a cold one. */
     private TaskResult execute(Task task, SystemUnderTest system) throws Exception {
         try {
-            return Objects.requireNonNull(drivers.get(system)).run(task);
+            return driverOf(system).run(task);
         } catch (IOException e) {
             if (!stopping) {
                 drivers.put(system, driver(system));
@@ -470,8 +486,10 @@ public final class BenchMain implements Callable<Integer> {
     }
 
     private Task task(SystemUnderTest system, Scenario scenario, int partitions, int warmUp, int measure) {
+        boolean keepTopic = scenario.kind.keepsTopic() && partitions == scenario.partitions;
         return new Task(
-                "bench" + topics++,
+                keepTopic ? system + "_" + partitions + "p" + driverOf(system).pid() : "bench" + topics++,
+                keepTopic,
                 scenario.kind,
                 scenario.recordBytes,
                 partitions,

@@ -88,7 +88,7 @@ final class DelayedBenchMain implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Path directory = Files.createTempDirectory("millrace-bench-");
-        MillraceCluster cluster = new MillraceCluster(home, directory, basePort, false);
+        MillraceCluster cluster = new MillraceCluster(home, "", directory, basePort, false);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(cluster, directory)));
         cluster.start();
         try (MillraceClient client = MillraceClient.builder()

@@ -1,5 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
+import io.millrace.benchmarks.machine.DeviceUsage;
+import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
 import java.nio.ByteBuffer;
@@ -22,33 +24,92 @@ final class Driver {
     /** The repetitions of each measurement in the batch scenario. The median is reported. */
     private static final int ROUNDS = 3;
 
+    /** The CPU usage below which the servers count as idle. */
+    private static final double IDLE_CORES = 0.4;
+
+    private static final int IDLE_SAMPLE_MILLIS = 300;
+    private static final int IDLE_WAIT_MILLIS_MAX = 15_000;
+
     private final LoadClient client;
+
+    /** The topic that is ready for tasks, if there is one. */
+    private @Nullable String topic;
 
     Driver(LoadClient client) {
         this.client = client;
     }
 
     TaskResult run(Task task) throws Exception {
-        client.createTopic(task.topic(), task.partitions());
-        ReadScenarios reads = new ReadScenarios(client, task);
+        if (task.kind() == Scenario.Kind.READY) {
+            return measure(task);
+        }
+        if (!task.topic().equals(topic)) {
+            deleteTopic(task);
+            client.createTopic(task.topic(), task.partitions());
+            if (task.kind() == Scenario.Kind.QUEUES) {
+                new QueueScenario(client, task).fill();
+            }
+            topic = task.topic();
+        }
         try {
-            return switch (task.kind()) {
-                case THROUGHPUT -> throughput(task);
-                case LATENCY -> latency(task);
-                case BATCH -> batch(task);
-                case KEYED -> new KeyedScenarios((KafkaLoadClient) client, task).throughput();
-                case KEYED_DELIVERY -> new KeyedScenarios((KafkaLoadClient) client, task).delivery();
-                case MOSTLY_IDLE -> new KeyedScenarios((KafkaLoadClient) client, task).mostlyIdle();
-                case READ -> reads.read();
-                case FAN_OUT -> reads.fanOut();
-                case DELIVERY -> reads.delivery();
-                case REBALANCE -> new RebalanceScenario(client, task).run();
-                case QUEUES -> new QueueScenario(client, task).run();
-                case TRANSACTIONS -> new TransactionScenario((KafkaLoadClient) client, task).run();
-            };
+            awaitIdle(task);
+            return measure(task);
+        } finally {
+            if (!task.keepTopic()) {
+                deleteTopic(task);
+            }
+        }
+    }
+
+    private void deleteTopic(Task task) throws Exception {
+        String previous = topic;
+        topic = null;
+        if (previous != null) {
+            client.deleteTopic(previous);
+            awaitIdle(task);
+        }
+    }
+
+    /** Waits for background work, such as elections and deletions, so that the next measurement does not pay for it. */
+    private static void awaitIdle(Task task) throws Exception {
+        for (int waitedMillis = 0; waitedMillis < IDLE_WAIT_MILLIS_MAX; waitedMillis += IDLE_SAMPLE_MILLIS) {
+            double cpuSeconds = ProcessUsage.of(task.serverPids()).cpuSeconds();
+            Thread.sleep(IDLE_SAMPLE_MILLIS);
+            DeviceUsage.sync();
+            if (ProcessUsage.of(task.serverPids()).cpuSeconds() - cpuSeconds < IDLE_CORES * IDLE_SAMPLE_MILLIS / 1e3) {
+                return;
+            }
+        }
+        BenchMain.log("%s: the servers are still busy after %d ms", task.topic(), IDLE_WAIT_MILLIS_MAX);
+    }
+
+    private TaskResult measure(Task task) throws Exception {
+        ReadScenarios reads = new ReadScenarios(client, task);
+        return switch (task.kind()) {
+            case READY -> ready(task);
+            case THROUGHPUT -> throughput(task);
+            case LATENCY -> latency(task);
+            case BATCH -> batch(task);
+            case KEYED -> new KeyedScenarios((KafkaLoadClient) client, task).throughput();
+            case KEYED_DELIVERY -> new KeyedScenarios((KafkaLoadClient) client, task).delivery();
+            case MOSTLY_IDLE -> new KeyedScenarios((KafkaLoadClient) client, task).mostlyIdle();
+            case READ -> reads.read();
+            case FAN_OUT -> reads.fanOut();
+            case DELIVERY -> reads.delivery();
+            case REBALANCE -> new RebalanceScenario(client, task).run();
+            case QUEUES -> new QueueScenario(client, task).run();
+            case TRANSACTIONS -> new TransactionScenario((KafkaLoadClient) client, task).run();
+        };
+    }
+
+    private TaskResult ready(Task task) throws Exception {
+        client.createTopic(task.topic(), 1);
+        try (LoadClient.Sender sender = client.sender(task.topic(), 1, List.of(new byte[1]), false)) {
+            send(sender, 0, 1);
         } finally {
             client.deleteTopic(task.topic());
         }
+        return new TaskResult(null, Map.of(), null);
     }
 
     private TaskResult throughput(Task task) throws Exception {

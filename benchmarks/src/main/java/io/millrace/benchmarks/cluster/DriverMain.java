@@ -47,12 +47,12 @@ final class DriverMain {
 
     private static LoadClient client(SystemUnderTest system, String bootstrap, Path serverDirectory) throws Exception {
         return switch (system) {
-            case MILLRACE -> new MillraceLoadClient(bootstrap, Transport.NATIVE, true);
+            case MILLRACE, MILLRACE_BASELINE -> new MillraceLoadClient(bootstrap, Transport.NATIVE, true);
             case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, Transport.NATIVE, false);
             case MILLRACE_GRPC -> new MillraceLoadClient(bootstrap, Transport.GRPC, true);
             case MILLRACE_SECURE ->
                 new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap), Transport.NATIVE, true);
-            case KAFKA, MILLRACE_KAFKA -> new KafkaLoadClient(bootstrap, false);
+            case KAFKA, MILLRACE_KAFKA, MILLRACE_BASELINE_KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
             case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);
         };

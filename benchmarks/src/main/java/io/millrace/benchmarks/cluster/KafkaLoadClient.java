@@ -87,15 +87,13 @@ final class KafkaLoadClient implements LoadClient {
     }
 
     /**
-     * Starts or stops flushing each append to Kafka's transaction state log, if this client flushes its topics. The log
-     * exists once a transactional producer has been initialized, and the unflushed system shares it.
+     * Starts flushing each append to Kafka's transaction state log, if this client flushes its topics. The log
+     * exists once a transactional producer has been initialized.
      */
-    void flushTransactionLog(boolean start) throws Exception {
+    void flushTransactionLog() throws Exception {
         if (flushed) {
             var log = new ConfigResource(ConfigResource.Type.TOPIC, "__transaction_state");
-            var change = new AlterConfigOp(
-                    new ConfigEntry("flush.messages", "1"),
-                    start ? AlterConfigOp.OpType.SET : AlterConfigOp.OpType.DELETE);
+            var change = new AlterConfigOp(new ConfigEntry("flush.messages", "1"), AlterConfigOp.OpType.SET);
             admin.incrementalAlterConfigs(Map.of(log, List.of(change))).all().get();
         }
     }
@@ -185,19 +183,19 @@ final class KafkaLoadClient implements LoadClient {
     }
 
     @Override
-    public void createQueue(String topic, int partitions) throws Exception {
+    public void createQueue(String topic, String group, int partitions) throws Exception {
         var change =
                 new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
-        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, topic), List.of(change)))
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group), List.of(change)))
                 .all()
                 .get();
     }
 
     @Override
-    public Receiver receiveFromQueue(String topic, int partition, IntConsumer handler) {
+    public Receiver receiveFromQueue(String topic, String group, int partition, IntConsumer handler) {
         Map<String, Object> settings = Map.of(
                 ConsumerConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap,
-                ConsumerConfig.GROUP_ID_CONFIG, topic,
+                ConsumerConfig.GROUP_ID_CONFIG, group,
                 ConsumerConfig.MAX_POLL_RECORDS_CONFIG, QueueScenario.MESSAGES_MAX);
         var consumer = new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         consumer.subscribe(List.of(topic));

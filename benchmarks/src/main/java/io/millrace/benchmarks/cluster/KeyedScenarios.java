@@ -1,8 +1,11 @@
 package io.millrace.benchmarks.cluster;
 
+import io.millrace.benchmarks.machine.DeviceUsage;
+import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.List;
@@ -30,6 +33,11 @@ final class KeyedScenarios {
     static final int DELIVERY_PER_SECOND = 2_000;
     static final int IDLE_PER_SECOND = 100;
 
+    private static final Map<Metric, String> COUNTERS = Map.of(
+            Metric.PROPOSALS, "millrace_proposals_total",
+            Metric.FSYNCS, "millrace_log_fsync_seconds_count",
+            Metric.PEER_FRAMES, "millrace_peer_frames_sent_total");
+
     private final KafkaLoadClient client;
     private final Task task;
     private final ResourceMeter meter;
@@ -42,29 +50,24 @@ final class KeyedScenarios {
         this.meter = new ResourceMeter(task);
     }
 
-    TaskResult throughput() {
+    TaskResult throughput() throws Exception {
         produce(0, KEYS);
         return new TaskResult(null, metrics, null);
     }
 
-    TaskResult delivery() throws InterruptedException {
+    TaskResult delivery() throws Exception {
         return deliver(DELIVERY_PER_SECOND, KEYS);
     }
 
-    TaskResult mostlyIdle() throws InterruptedException {
+    TaskResult mostlyIdle() throws Exception {
         return deliver(IDLE_PER_SECOND, 1);
     }
 
     /** Measures the latency from each record's scheduled time, so that a stalled producer does not hide it. */
-    private TaskResult deliver(int rate, int keys) throws InterruptedException {
+    private TaskResult deliver(int rate, int keys) throws Exception {
         Histogram micros = new ConcurrentHistogram(3);
-        CountDownLatch assigned = new CountDownLatch(task.partitions());
         CountDownLatch measured = new CountDownLatch(rate * task.seconds());
         var receiver = consume(value -> {
-            if (value.length == 0) {
-                assigned.countDown(); // Each partition starts with an empty record.
-                return;
-            }
             long number = ByteBuffer.wrap(value).getLong();
             if (number >= (long) rate * task.warmUpSeconds()) {
                 micros.recordValue((System.nanoTime() - startNanos - number * 1_000_000_000L / rate) / 1_000);
@@ -72,7 +75,6 @@ final class KeyedScenarios {
             }
         });
         try (receiver) {
-            await(assigned);
             produce(rate, keys);
             await(measured);
         }
@@ -87,17 +89,19 @@ final class KeyedScenarios {
         consumer.assign(IntStream.range(0, task.partitions())
                 .mapToObj(partition -> new TopicPartition(task.topic(), partition))
                 .toList());
-        consumer.seekToBeginning(consumer.assignment());
+        consumer.seekToEnd(consumer.assignment()); // Skips the records of earlier runs.
+        consumer.assignment().forEach(consumer::position);
         return new PollingThread(
                 consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.value())));
     }
 
-    private void produce(int rate, int keys) {
+    private void produce(int rate, int keys) throws Exception {
         LoadGenerator load =
                 new LoadGenerator(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
         try (var producer =
                 new KafkaProducer<>(client.defaultSettings(), new StringSerializer(), new ByteArraySerializer())) {
             KeyedSender sender = new KeyedSender(producer, keys);
+            Map<Metric, Double> before = countWork();
             LoadGenerator.Result result = load.run(sender, sender);
             if (result.failed() > 0) {
                 throw new IllegalStateException(result.failed() + " records failed", load.firstFailure());
@@ -106,7 +110,9 @@ final class KeyedScenarios {
             metrics.put(Metric.RECORDS_PER_SECOND, result.recordsPerSecond());
             metrics.put(Metric.SERVER_CPU, meter.serverCpuSeconds() / records * 1e6);
             metrics.put(Metric.SERVER_CORES, meter.serverCpuSeconds() / task.seconds());
-            metrics.put(Metric.DISK_BYTES, (double) meter.serverWrittenBytes() / records);
+            countWork()
+                    .forEach((metric, count) ->
+                            metrics.put(metric, (count - before.getOrDefault(metric, 0.0)) / sender.sent));
             metrics.put(Metric.WRITE_CALLS, (double) meter.serverWriteCalls() / records);
             producer.metrics().forEach((name, metric) -> {
                 if (name.name().equals("batch-size-avg")) {
@@ -116,7 +122,28 @@ final class KeyedScenarios {
         }
     }
 
-    private static void await(CountDownLatch records) throws InterruptedException {
+    /**
+     * Returns the servers' work so far. It is counted around the whole load, including the warm-up, because the scrape
+     * and the sync would disturb the measurement. Without the sync, Kafka's writes would still be in memory.
+     */
+    private Map<Metric, Double> countWork() throws Exception {
+        Path directory = Path.of(task.directory());
+        Map<Metric, Double> counts = new EnumMap<>(Metric.class);
+        Map<String, Double> samples = MillraceCluster.metrics(directory);
+        COUNTERS.forEach((metric, name) -> {
+            if (samples.containsKey(name)) {
+                counts.put(metric, samples.get(name));
+            }
+        });
+        DeviceUsage.sync();
+        DeviceUsage.of(directory).ifPresent(device -> {
+            counts.put(Metric.DISK_BYTES, (double) device.writtenBytes());
+            counts.put(Metric.DISK_FLUSHES, (double) device.flushes());
+        });
+        return counts;
+    }
+
+    private static void await(CountDownLatch records) throws Exception {
         if (!records.await(1, TimeUnit.MINUTES)) {
             throw new IllegalStateException(records.getCount() + " records did not arrive within a minute");
         }
@@ -127,6 +154,7 @@ final class KeyedScenarios {
         private final List<byte[]> values = Payloads.random(task.recordBytes());
         private final KafkaProducer<String, byte[]> producer;
         private final int keys;
+        private int sent;
 
         KeyedSender(KafkaProducer<String, byte[]> producer, int keys) {
             this.producer = producer;
@@ -135,6 +163,7 @@ final class KeyedScenarios {
 
         @Override
         public void send(long number, LoadGenerator.Acknowledgement acknowledgement) {
+            sent++;
             byte[] value = values.get((int) (number % values.size()));
             ByteBuffer.wrap(value).putLong(number); // The producer copies the value before it returns.
             var unused = producer.send(

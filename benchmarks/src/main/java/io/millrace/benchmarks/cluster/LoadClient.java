@@ -48,8 +48,8 @@ interface LoadClient extends AutoCloseable {
      */
     Receiver receiveInGroup(String topic, String group, IntConsumer handler) throws Exception;
 
-    /** Creates a share group, or its equivalent, that has the topic's name and starts at its beginning. */
-    void createQueue(String topic, int partitions) throws Exception;
+    /** Creates a share group, or its equivalent, that starts at the topic's beginning. */
+    void createQueue(String topic, String group, int partitions) throws Exception;
 
     /**
      * Starts a consumer of that group on its own thread. It acknowledges every message.
@@ -57,7 +57,7 @@ interface LoadClient extends AutoCloseable {
      * @param partition the partition to read, if the system cannot assign partitions
      * @param handler receives the number of messages after the servers have confirmed their acknowledgements
      */
-    Receiver receiveFromQueue(String topic, int partition, IntConsumer handler) throws Exception;
+    Receiver receiveFromQueue(String topic, String group, int partition, IntConsumer handler) throws Exception;
 
     @Override
     void close();

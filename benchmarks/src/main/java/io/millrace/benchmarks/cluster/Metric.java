@@ -9,7 +9,12 @@ enum Metric {
     CLIENT_CPU("client CPU s per million records", false, 1),
     SERVER_CORES("server CPU, cores", false, 2),
     RECORDS_PER_BATCH("records per batch", true, 1),
-    DISK_BYTES("bytes written to disk per record", false, 0),
+    DISK_BYTES("bytes written to the device per record", false, 0),
+    DISK_FLUSHES("device flushes per record", false, 3),
+    PROPOSALS("proposals per record", false, 3),
+    FSYNCS("log fsyncs per record", false, 3),
+    PEER_FRAMES("peer frames per record", false, 3),
+    MEASURED_SECONDS("measured duration, s", true, 1),
     WRITE_CALLS("server write calls per record", false, 2),
     SERVER_RSS("RSS of the three servers, MiB", false, 0),
     /**

@@ -101,13 +101,13 @@ final class MillraceLoadClient implements LoadClient {
     }
 
     @Override
-    public void createQueue(String topic, int partitions) {
-        client.queueAdmin().alterGroup(topic, Map.of("auto.offset.reset", "earliest"));
+    public void createQueue(String topic, String group, int partitions) {
+        client.queueAdmin().alterGroup(group, Map.of("auto.offset.reset", "earliest"));
     }
 
     @Override
-    public Receiver receiveFromQueue(String topic, int partition, IntConsumer handler) {
-        QueueConsumer consumer = client.queue(topic, topic);
+    public Receiver receiveFromQueue(String topic, String group, int partition, IntConsumer handler) {
+        QueueConsumer consumer = client.queue(group, topic);
         return new PollingThread(consumer, wait -> {
             List<QueueMessage> messages = consumer.receive(QueueScenario.MESSAGES_MAX, wait);
             messages.stream().map(QueueMessage::ack).toList().forEach(CompletableFuture::join);

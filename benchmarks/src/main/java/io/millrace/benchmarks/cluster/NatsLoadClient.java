@@ -125,9 +125,9 @@ final class NatsLoadClient implements LoadClient {
 
     /** Creates a durable pull consumer for each stream. It has the stream's three replicas. */
     @Override
-    public void createQueue(String topic, int partitions) throws Exception {
+    public void createQueue(String topic, String group, int partitions) throws Exception {
         ConsumerConfiguration consumer = ConsumerConfiguration.builder()
-                .durable(topic)
+                .durable(group)
                 .ackPolicy(AckPolicy.Explicit)
                 .maxAckPending(PENDING_MAX)
                 .build();
@@ -138,9 +138,9 @@ final class NatsLoadClient implements LoadClient {
 
     /** Waits only for the last acknowledgement of a batch, because the server processes them in order. */
     @Override
-    public Receiver receiveFromQueue(String topic, int partition, IntConsumer handler) throws Exception {
+    public Receiver receiveFromQueue(String topic, String group, int partition, IntConsumer handler) throws Exception {
         JetStreamSubscription subscription =
-                connection.jetStream().subscribe(null, PullSubscribeOptions.bind(stream(topic, partition), topic));
+                connection.jetStream().subscribe(null, PullSubscribeOptions.bind(stream(topic, partition), group));
         return new PollingThread(subscription::unsubscribe, wait -> {
             // A full batch returns at once. A short wait would expire pull requests under load.
             List<Message> messages = subscription.fetch(QueueScenario.MESSAGES_MAX, Duration.ofSeconds(1));

@@ -1,5 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
+import io.millrace.benchmarks.machine.DeviceUsage;
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
 import java.io.IOException;
@@ -110,7 +111,7 @@ final class ReadScenarios {
      * mapped.
      */
     private static void dropFromPageCache(Path directory) throws IOException, InterruptedException {
-        new ProcessBuilder("sync").start().waitFor();
+        DeviceUsage.sync();
         // Files of deleted topics may disappear meanwhile. The exit code is ignored, because the bytes read from disk
         // are measured anyway.
         new ProcessBuilder(

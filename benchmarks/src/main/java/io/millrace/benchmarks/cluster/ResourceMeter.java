@@ -31,7 +31,6 @@ final class ResourceMeter implements LoadGenerator.Listener {
                 server.cpuSeconds() + sign * now.cpuSeconds(),
                 now.rssBytes(),
                 server.readBytes() + sign * now.readBytes(),
-                server.writtenBytes() + sign * now.writtenBytes(),
                 server.writeCalls() + sign * now.writeCalls());
         clientCpuSeconds += sign * ProcessUsage.of(self).cpuSeconds();
     }
@@ -47,10 +46,6 @@ final class ResourceMeter implements LoadGenerator.Listener {
     /** Returns the bytes that all servers read from disk, excluding page cache hits. */
     long serverReadBytes() {
         return server.readBytes();
-    }
-
-    long serverWrittenBytes() {
-        return server.writtenBytes();
     }
 
     long serverWriteCalls() {

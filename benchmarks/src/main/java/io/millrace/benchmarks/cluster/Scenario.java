@@ -16,8 +16,8 @@ enum Scenario {
     SMALL_1P("100B-1p", Kind.THROUGHPUT, 100, 1),
     SMALL_12P("100B-12p", Kind.THROUGHPUT, 100, 12),
     KEYED_DELIVERY("keyed-delivery", Kind.KEYED_DELIVERY, 1_024, 100),
-    MOSTLY_IDLE("mostly-idle", Kind.MOSTLY_IDLE, 1_024, 1_000),
     KEYED_100P("keyed-100p", Kind.KEYED, 1_024, 100),
+    MOSTLY_IDLE("mostly-idle", Kind.MOSTLY_IDLE, 1_024, 1_000),
     KEYED_1000P("keyed-1000p", Kind.KEYED, 1_024, 1_000),
     READ_1P("read-1p", Kind.READ, 1_024, 1),
     READ_12P("read-12p", Kind.READ, 1_024, 12),
@@ -51,6 +51,7 @@ enum Scenario {
                         SystemUnderTest.NATS);
             }
             return Stream.of(SystemUnderTest.values())
+                    .filter(system -> system.servers != SystemUnderTest.ClusterKind.MILLRACE_BASELINE)
                     .filter(system -> (this == TRANSACTIONS || this == KEYED)
                             ? system.usesKafkaClient()
                             : this == WRITES || system.isDefault())
@@ -60,6 +61,8 @@ enum Scenario {
 
     /** The type of a scenario, which determines its metrics. */
     enum Kind {
+        /** One record, which shows that the servers work. Nothing is measured. */
+        READY(Workload.WRITES),
         /** Maximum throughput with lingering batches: the acknowledged rate and its cost. */
         THROUGHPUT(Workload.WRITES),
         /** {@value Driver#PACED_PER_SECOND} evenly paced records per second, without linger. */
@@ -113,12 +116,18 @@ enum Scenario {
             return this != REBALANCE || (system != SystemUnderTest.NATS && system != SystemUnderTest.NATS_FLUSHED);
         }
 
+        /** Returns whether consecutive runs share a topic, because it takes long to create or to fill. */
+        boolean keepsTopic() {
+            return work == Workload.KEYED || this == QUEUES;
+        }
+
         boolean isPaced() {
             return this == LATENCY || this == DELIVERY;
         }
 
         List<Metric> metrics() {
             return switch (this) {
+                case READY -> List.of();
                 case THROUGHPUT ->
                     List.of(
                             Metric.RECORDS_PER_SECOND,
@@ -131,14 +140,22 @@ enum Scenario {
                             Metric.RECORDS_PER_SECOND,
                             Metric.SERVER_CPU,
                             Metric.RECORDS_PER_BATCH,
+                            Metric.PROPOSALS,
+                            Metric.FSYNCS,
+                            Metric.PEER_FRAMES,
                             Metric.DISK_BYTES,
+                            Metric.DISK_FLUSHES,
                             Metric.WRITE_CALLS);
                 case KEYED_DELIVERY, MOSTLY_IDLE ->
                     List.of(
                             Metric.END_TO_END_P50,
                             Metric.SERVER_CORES,
                             Metric.END_TO_END_P99,
+                            Metric.PROPOSALS,
+                            Metric.FSYNCS,
+                            Metric.PEER_FRAMES,
                             Metric.DISK_BYTES,
+                            Metric.DISK_FLUSHES,
                             Metric.WRITE_CALLS);
                 case LATENCY -> List.of(Metric.P50, Metric.P99, Metric.P999, Metric.SERVER_CPU);
                 case READ ->
@@ -160,7 +177,12 @@ enum Scenario {
                             Metric.REBALANCE_TIME,
                             Metric.MOVED);
                 case QUEUES ->
-                    List.of(Metric.RECORDS_PER_SECOND, Metric.SERVER_CPU, Metric.CLIENT_CPU, Metric.SERVER_RSS);
+                    List.of(
+                            Metric.RECORDS_PER_SECOND,
+                            Metric.MEASURED_SECONDS,
+                            Metric.SERVER_CPU,
+                            Metric.CLIENT_CPU,
+                            Metric.SERVER_RSS);
                 case TRANSACTIONS ->
                     List.of(Metric.TRANSACTIONS_PER_SECOND, Metric.COMMIT_P50, Metric.COMMIT_P99, Metric.SERVER_CPU);
                 case BATCH ->

@@ -4,9 +4,9 @@ import java.util.List;
 import java.util.Optional;
 
 /** The median and range of some values. */
-record Spread(double median, double min, double max, int count) {
+public record Spread(double median, double min, double max, int count) {
     /** Returns the summary of the values, or empty if there are none. */
-    static Optional<Spread> of(List<Double> values) {
+    public static Optional<Spread> of(List<Double> values) {
         if (values.isEmpty()) {
             return Optional.empty();
         }

@@ -19,8 +19,11 @@ public enum SystemUnderTest {
             "millrace-secure",
             ClusterKind.MILLRACE_SECURE,
             "the same as millrace, with TLS on all ports, a password and ACLs"),
+    MILLRACE_BASELINE("millrace-baseline", ClusterKind.MILLRACE_BASELINE, "the client of millrace"),
+    MILLRACE_BASELINE_KAFKA("millrace-baseline-kafka", ClusterKind.MILLRACE_BASELINE, "the client of millrace-kafka"),
     KAFKA("kafka", ClusterKind.KAFKA, "acks=all, idempotent; flushing is left to the operating system"),
-    KAFKA_FLUSHED("kafka-flushed", ClusterKind.KAFKA, "the same with flush.messages=1: fsync after each append"),
+    KAFKA_FLUSHED(
+            "kafka-flushed", ClusterKind.KAFKA_FLUSHED, "the same with flush.messages=1: fsync after each append"),
     NATS("nats", ClusterKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
     NATS_FLUSHED(
             "nats-flushed", ClusterKind.NATS_FLUSHED, "the same with sync_interval: always: fsync after each write");
@@ -29,7 +32,10 @@ public enum SystemUnderTest {
     enum ClusterKind {
         MILLRACE,
         MILLRACE_SECURE,
+        MILLRACE_BASELINE,
         KAFKA,
+        /** Separate servers, because the idle partitions of a kept topic cost CPU time in Kafka. */
+        KAFKA_FLUSHED,
         NATS,
         NATS_FLUSHED
     }
@@ -50,7 +56,7 @@ public enum SystemUnderTest {
     }
 
     public boolean usesKafkaClient() {
-        return this == MILLRACE_KAFKA || servers == ClusterKind.KAFKA;
+        return this == MILLRACE_KAFKA || this == MILLRACE_BASELINE_KAFKA || this == KAFKA || this == KAFKA_FLUSHED;
     }
 
     @Override

@@ -6,6 +6,7 @@ import java.util.List;
  * A task for a driver, sent as one line of JSON to its standard input.
  *
  * @param topic the topic to create, use and delete
+ * @param keepTopic whether the topic stays until a task names another one
  * @param kind the type of scenario
  * @param warmUpSeconds the warm-up before the measurement
  * @param seconds the duration of the measurement; ignored by scenarios with a fixed number of records
@@ -15,6 +16,7 @@ import java.util.List;
  */
 record Task(
         String topic,
+        boolean keepTopic,
         Scenario.Kind kind,
         int recordBytes,
         int partitions,

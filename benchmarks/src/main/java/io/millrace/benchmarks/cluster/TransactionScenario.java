@@ -36,7 +36,7 @@ final class TransactionScenario {
                 producers.add(client.transactionalProducer(task.topic() + "-" + i));
                 producers.get(i).initTransactions();
             }
-            client.flushTransactionLog(true);
+            client.flushTransactionLog();
             commitFor(task.warmUpSeconds(), producers, threads);
             ResourceMeter meter = new ResourceMeter(task);
             meter.onMeasurementStart();
@@ -56,7 +56,6 @@ final class TransactionScenario {
         } finally {
             threads.shutdownNow();
             producers.forEach(KafkaProducer::close);
-            client.flushTransactionLog(false);
         }
     }
 

@@ -20,7 +20,9 @@ import org.jspecify.annotations.Nullable;
 /** The processes of a Millrace or Kafka cluster, which can be stopped and started individually. */
 final class FailoverCluster implements AutoCloseable {
     static final int BASE_PORT = 9_892;
+    private static final int STOP_SECONDS = 60;
 
+    private final String launcher;
     private final BrokerNetwork network;
     private final Path data;
     private final boolean secure;
@@ -29,13 +31,15 @@ final class FailoverCluster implements AutoCloseable {
     private final Map<Integer, Process> processes = new ConcurrentHashMap<>();
 
     /** Configures Kafka, or Millrace if {@code kafka} is null. The logs are written beside the data directory. */
-    FailoverCluster(@Nullable KafkaCluster kafka, BrokerNetwork network, Path data, boolean secure) throws IOException {
+    FailoverCluster(Path home, @Nullable KafkaCluster kafka, BrokerNetwork network, Path data, boolean secure)
+            throws IOException {
+        this.launcher = home.resolve("bin/millrace").toString();
         this.network = network;
         this.data = Files.createDirectories(data);
         this.secure = secure;
         List<String> hosts = network.ids().stream().map(network::host).toList();
         if (secure) {
-            var init = new ProcessBuilder("bin/millrace", "security", "init", data + "/security", "--no-context");
+            var init = new ProcessBuilder(launcher, "security", "init", data + "/security", "--no-context");
             network.ids().forEach(id -> init.command().add("--broker=" + id + "=" + network.host(id)));
             ProcessGroup.run(init, data.resolveSibling("security.log"));
         }
@@ -49,6 +53,8 @@ final class FailoverCluster implements AutoCloseable {
     private ProcessBuilder configureMillrace(int id) throws IOException {
         int port = BASE_PORT + id - 1;
         String seeds = addresses(BASE_PORT + 10).replace(",", "\", \"");
+        // A single broker keeps the defaults, with which it bootstraps its own cluster.
+        String quorum = network.size() == 1 ? "" : "seeds = [\"" + seeds + "\"], metadata-voters = [1, 2, 3]";
         String settings =
                 """
                 millrace {
@@ -56,15 +62,15 @@ final class FailoverCluster implements AutoCloseable {
                   client { host = "%3$s", port = %4$d }
                   http { host = "%3$s", port = %5$d }
                   cluster { host = "%3$s", port = %6$d, replication-port = %7$d }
-                  cluster { seeds = ["%8$s"], metadata-voters = [1, 2, 3] }
+                  cluster { %8$s }
                 }
                 """
-                        .formatted(id, data, network.host(id), port, port + 10, port + 20, port + 30, seeds);
+                        .formatted(id, data, network.host(id), port, port + 10, port + 20, port + 30, quorum);
         String security = secure
                 ? "include required(file(\"" + data + "/security/broker-" + id + "/security.conf\"))\n"
                 : "millrace.security.allow-insecure = true\n";
         Path file = Files.writeString(data.resolve("broker-" + id + ".conf"), security + settings);
-        return new ProcessBuilder("bin/millrace", "broker", "start", "--config", file.toString());
+        return new ProcessBuilder(launcher, "broker", "start", "--config", file.toString());
     }
 
     private String addresses(int basePort) {
@@ -102,6 +108,17 @@ final class FailoverCluster implements AutoCloseable {
         }
     }
 
+    List<Long> pids() {
+        return processes.values().stream().map(Process::pid).toList();
+    }
+
+    /** Sends all brokers a signal that ends them, and waits until they have exited. */
+    void stop(String signal) throws IOException {
+        ProcessGroup.signal(signal, pids());
+        processes.values().forEach(process -> ProcessGroup.awaitExit(process, STOP_SECONDS));
+        processes.keySet().forEach(this::kill);
+    }
+
     void kill(int id) {
         requireNonNull(processes.get(id)).destroyForcibly().onExit().join();
     }
@@ -117,6 +134,8 @@ final class FailoverCluster implements AutoCloseable {
     @Override
     public void close() {
         processes.keySet().forEach(this::kill);
-        BenchMain.delete(data);
+        if (Files.exists(data)) {
+            BenchMain.delete(data);
+        }
     }
 }

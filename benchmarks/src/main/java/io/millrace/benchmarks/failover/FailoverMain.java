@@ -171,7 +171,8 @@ final class FailoverMain implements Callable<Integer> {
         for (int step = 0; step < total; step++) {
             Path data = out.toAbsolutePath().resolve((isKafka ? "kafka-" : "millrace-") + step + "/data");
             log("starting %d brokers for %s", brokers, clients);
-            try (var cluster = new FailoverCluster(isKafka ? kafka(data) : null, network, data, secure && !isKafka)) {
+            try (var cluster = new FailoverCluster(
+                    Path.of("."), isKafka ? kafka(data) : null, network, data, secure && !isKafka)) {
                 var settings = cluster.kafkaSettings();
                 settings.putAll(Map.of("request.timeout.ms", 5_000, "default.api.timeout.ms", 10_000));
                 for (; step < total; step++) {

@@ -1,4 +1,4 @@
-/** The benchmark of how long clients wait after a fault ({@code bin/bench failover}). */
+/** The benchmarks of how long clients wait after a fault ({@code FailoverMain}) or a start ({@code StartupMain}). */
 @NullMarked
 package io.millrace.benchmarks.failover;
 

@@ -12,11 +12,10 @@ import java.util.List;
  * @param cpuSeconds the user and kernel CPU time since they started
  * @param rssBytes the current resident memory; shared pages count once for each process
  * @param readBytes the bytes read from disk since they started
- * @param writtenBytes the bytes of the file pages that they have modified; a page counts again after each flush
  * @param writeCalls the system calls that wrote to files or sockets
  */
-public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes, long writtenBytes, long writeCalls) {
-    public static final ProcessUsage NONE = new ProcessUsage(0, 0, 0, 0, 0);
+public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes, long writeCalls) {
+    public static final ProcessUsage NONE = new ProcessUsage(0, 0, 0, 0);
 
     /** USER_HZ, which is 100 on all current Linux systems (proc(5)). */
     private static final double TICKS_PER_SECOND = 100;
@@ -38,7 +37,6 @@ public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes, lon
                         sum.cpuSeconds + one.cpuSeconds,
                         sum.rssBytes + one.rssBytes,
                         sum.readBytes + one.readBytes,
-                        sum.writtenBytes + one.writtenBytes,
                         sum.writeCalls + one.writeCalls);
             } catch (IOException e) {
                 throw new UncheckedIOException("process " + pid + " has exited", e);
@@ -63,7 +61,6 @@ public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes, lon
                 ticks / TICKS_PER_SECOND,
                 Long.parseLong(fields[RSS_PAGES - skipped]) * PAGE_BYTES,
                 counter(io, "read_bytes:"),
-                counter(io, "write_bytes:"),
                 counter(io, "syscw:"));
     }
 

@@ -31,6 +31,15 @@ public final class KafkaCluster implements ServerCluster {
     /** An arbitrary valid cluster id. */
     private static final String CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg";
 
+    /**
+     * Settings for a cluster that takes turns with others. A pause must not move leaders, deletions must not wait for
+     * a later measurement, and share consumers should get their assignments soon.
+     */
+    private static final List<String> OVERRIDES = List.of(
+            "broker.session.timeout.ms=3600000", "controller.quorum.fetch.timeout.ms=3600000",
+            "log.initial.task.delay.ms=0", "log.segment.delete.delay.ms=100",
+            "group.share.min.heartbeat.interval.ms=1000", "group.share.heartbeat.interval.ms=1000");
+
     private final String version;
     private final Path home;
     private final Path jars;
@@ -90,7 +99,9 @@ public final class KafkaCluster implements ServerCluster {
     public void start() throws Exception {
         List<ProcessBuilder> commands = new ArrayList<>();
         for (int id = 1; id <= COUNT; id++) {
-            commands.add(format(id, Collections.nCopies(COUNT, "127.0.0.1")));
+            ProcessBuilder command = format(id, Collections.nCopies(COUNT, "127.0.0.1"));
+            OVERRIDES.forEach(setting -> command.command().addAll(List.of("--override", setting)));
+            commands.add(command);
         }
         for (int id = 1; id <= COUNT; id++) {
             processes.start(commands.get(id - 1), directory.resolve("server-" + id + ".out"));

@@ -1,12 +1,19 @@
 package io.millrace.benchmarks.servers;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -15,7 +22,11 @@ import java.util.stream.IntStream;
  * ({@code bin/lib/quickstart.sh}).
  */
 public final class MillraceCluster implements ServerCluster {
+    private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+).* (\\d\\S*)$");
+    private static final Pattern HTTP_PORT = Pattern.compile("http \\{.* port = (\\d+)");
+
     private final Path home;
+    private final String javaOptions;
     private final Path directory;
     private final int basePort;
     private final boolean secure;
@@ -24,9 +35,11 @@ public final class MillraceCluster implements ServerCluster {
      * Creates the cluster without starting it.
      *
      * @param home the directory of a built Millrace
+     * @param javaOptions JVM options that override the defaults, separated by spaces
      */
-    public MillraceCluster(Path home, Path directory, int basePort, boolean secure) {
+    public MillraceCluster(Path home, String javaOptions, Path directory, int basePort, boolean secure) {
         this.home = home;
+        this.javaOptions = javaOptions;
         this.directory = directory;
         this.basePort = basePort;
         this.secure = secure;
@@ -57,6 +70,7 @@ public final class MillraceCluster implements ServerCluster {
         ProcessBuilder builder = new ProcessBuilder(arguments);
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
+        builder.environment().merge("MILLRACE_JAVA_OPTS", javaOptions, (inherited, own) -> inherited + " " + own);
         return builder;
     }
 
@@ -73,6 +87,25 @@ public final class MillraceCluster implements ServerCluster {
                 .collect(Collectors.toList());
     }
 
+    /** Returns the metrics of a plaintext quickstart, summed over brokers and labels. Other directories have none. */
+    public static Map<String, Double> metrics(Path directory) throws IOException {
+        Map<String, Double> sums = new HashMap<>();
+        for (int id = 1; id <= COUNT; id++) {
+            Path settings = directory.resolve("broker-" + id).resolve("broker.conf");
+            Matcher port = HTTP_PORT.matcher(Files.exists(settings) ? read(settings) : "");
+            if (port.find()) {
+                URI uri = URI.create("http://127.0.0.1:" + port.group(1) + "/metrics");
+                try (InputStream page = uri.toURL().openStream()) {
+                    SAMPLE.matcher(new String(page.readAllBytes(), StandardCharsets.UTF_8))
+                            .results()
+                            .forEach(sample ->
+                                    sums.merge(sample.group(1), Double.valueOf(sample.group(2)), Double::sum));
+                }
+            }
+        }
+        return sums;
+    }
+
     private static String read(Path file) {
         try {
             return Files.readString(file).trim();
@@ -83,7 +116,7 @@ public final class MillraceCluster implements ServerCluster {
 
     @Override
     public String description() {
-        return secure ? "Millrace with security" : "Millrace";
+        return ("Millrace in " + home + (secure ? " with security " : " ") + javaOptions).strip();
     }
 
     @Override

@@ -14,7 +14,6 @@ class ProcessUsageTest {
         assertThat(usage.cpuSeconds()).isEqualTo(4.0);
         assertThat(usage.rssBytes()).isEqualTo(2_560 * 4_096);
         assertThat(usage.readBytes()).isEqualTo(8_192);
-        assertThat(usage.writtenBytes()).isEqualTo(1);
         assertThat(usage.writeCalls()).isEqualTo(3);
     }
 }

@@ -1,0 +1,239 @@
+package io.millrace.benchmarks.failover;
+
+import static io.millrace.benchmarks.cluster.BenchMain.log;
+
+import io.millrace.benchmarks.cluster.Spread;
+import io.millrace.benchmarks.machine.DeviceUsage;
+import io.millrace.benchmarks.machine.ProcessUsage;
+import io.millrace.benchmarks.servers.KafkaCluster;
+import io.millrace.benchmarks.servers.ServerCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.errors.InvalidReplicationFactorException;
+import org.apache.kafka.common.errors.TopicExistsException;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands {@code bin/bench launch} and {@code bin/bench restart}. They run in Millrace's directory. */
+@Command(
+        name = "bin/bench",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description =
+                "Measures the time from the launch of brokers until Kafka's client has written to each partition.")
+public final class StartupMain implements Callable<Integer> {
+    private static final String TOPIC = "startup";
+    private static final String MILLRACE = "millrace";
+    private static final String KAFKA = "kafka";
+    private static final int TIMEOUT_MILLIS = 900_000;
+
+    private enum Mode {
+        LAUNCH,
+        RESTART
+    }
+
+    @Parameters(
+            paramLabel = "launch|restart",
+            description = "One new broker beside one of Kafka, or three brokers with existing partitions.")
+    private Mode mode = Mode.LAUNCH;
+
+    @Option(names = "--runs", paramLabel = "N", description = "Number of repetitions. Default: 3.")
+    private int runs = 3;
+
+    @Option(names = "--partitions", paramLabel = "N", description = "Partitions of 'restart'. Default: 10000.")
+    private int partitions = 10_000;
+
+    @Option(names = "--kill", description = "Stop the brokers with SIGKILL before each restart.")
+    private boolean kill;
+
+    @Option(names = "--home", paramLabel = "DIR", description = "The built checkout to measure. Default: this one.")
+    private Path home = Path.of(".");
+
+    @Option(names = "--baseline", paramLabel = "DIR", description = "Another built checkout, for interleaved runs.")
+    private @Nullable Path baseline;
+
+    @Option(names = "--out", required = true, hidden = true)
+    private Path out = Path.of("");
+
+    @Option(names = "--kafka-version", required = true, hidden = true)
+    private String kafkaVersion = "";
+
+    /** The checkout of each system. */
+    private final Map<String, Path> systems = new LinkedHashMap<>();
+
+    /** The values of all runs, by the label of their line in the summary. */
+    private final Map<String, List<Double>> figures = new TreeMap<>();
+
+    private StartupMain() {}
+
+    /** Runs the command. */
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new StartupMain())
+                .setCaseInsensitiveEnumValuesAllowed(true)
+                .execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        log("the brokers' logs are in %s", out);
+        systems.put(MILLRACE, home);
+        if (baseline != null) {
+            systems.put("millrace-baseline", baseline);
+        }
+        if (mode == Mode.LAUNCH) {
+            systems.put(KAFKA, Path.of("").toAbsolutePath());
+            partitions = 1;
+        }
+        Map<String, FailoverCluster> clusters = new HashMap<>();
+        List<String> order = new ArrayList<>(systems.keySet());
+        // Run 0 is not counted. It warms up the client and the page cache, and creates the partitions for restarts.
+        for (int run = 0; run <= runs; run++) {
+            Map<String, Double> seconds = new HashMap<>();
+            for (String system : order) {
+                boolean isNew = mode == Mode.LAUNCH || run == 0;
+                if (isNew) {
+                    clusters.put(system, configure(system, run));
+                }
+                FailoverCluster cluster = Objects.requireNonNull(clusters.get(system));
+                seconds.put(system, measure(system, run, cluster, isNew));
+                cluster.stop(kill || mode == Mode.LAUNCH || run == runs ? "KILL" : "TERM");
+            }
+            double own = Objects.requireNonNull(seconds.remove(MILLRACE));
+            for (var other : seconds.entrySet()) {
+                add(run, "time, millrace / " + other.getKey(), own / other.getValue());
+            }
+            Collections.rotate(order, 1);
+        }
+        figures.forEach((label, values) -> {
+            Spread spread = Spread.of(values).orElseThrow();
+            System.out.printf(
+                    Locale.ROOT, "%-60s %.2f (%.2f-%.2f)%n", label, spread.median(), spread.min(), spread.max());
+        });
+        return 0;
+    }
+
+    private int brokers() {
+        return mode == Mode.LAUNCH ? 1 : ServerCluster.COUNT;
+    }
+
+    /** Prepares a cluster, which includes formatting Kafka's storage. Its data is deleted when this process exits. */
+    private FailoverCluster configure(String system, int run) throws IOException {
+        Path checkout = Objects.requireNonNull(systems.get(system));
+        Path data = out.toAbsolutePath().resolve(system + "-" + run + "/data");
+        KafkaCluster kafka = null;
+        if (system.equals(KAFKA)) {
+            kafka = new KafkaCluster(kafkaVersion, checkout, data, FailoverCluster.BASE_PORT);
+            Optional<String> problem = kafka.unavailableReason();
+            if (problem.isPresent()) {
+                throw new IOException(problem.get());
+            }
+        }
+        var network = new BrokerNetwork(brokers(), false, out.resolve("network.log"));
+        var cluster = new FailoverCluster(checkout, kafka, network, data, false);
+        Runtime.getRuntime().addShutdownHook(new Thread(cluster::close));
+        return cluster;
+    }
+
+    /** Starts the brokers, and returns the seconds until each partition has acknowledged a record. */
+    private double measure(String system, int run, FailoverCluster cluster, boolean isNew) throws Exception {
+        Map<String, Object> settings = clientSettings(cluster);
+        DeviceUsage.sync();
+        long startNanos = System.nanoTime();
+        cluster.startMissing();
+        if (isNew) {
+            createTopic(settings);
+        }
+        try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
+            var unused = producer.partitionsFor(TOPIC); // Unlike a send, this throws if no broker responds.
+            List<Future<?>> writes = new ArrayList<>();
+            for (int partition = 0; partition < partitions; partition++) {
+                writes.add(producer.send(new ProducerRecord<>(TOPIC, partition, null, new byte[100])));
+            }
+            for (Future<?> write : writes) {
+                write.get();
+            }
+            double seconds = (System.nanoTime() - startNanos) / 1e9;
+            double cpuSeconds = ProcessUsage.of(cluster.pids()).cpuSeconds();
+            String name =
+                    system + (usesClassArchive(cluster.pids().get(0)) ? " with" : " without") + " a class archive";
+            log("%s  %s: %.2f s, broker CPU time %.1f s", run == 0 ? "setup" : "run " + run, name, seconds, cpuSeconds);
+            add(run, "time, s, " + name, seconds);
+            add(run, "broker CPU time, s, " + name, cpuSeconds);
+            return seconds;
+        }
+    }
+
+    private void add(int run, String label, double value) {
+        if (run > 0) {
+            figures.computeIfAbsent(label, unused -> new ArrayList<>()).add(value);
+        }
+    }
+
+    private Map<String, Object> clientSettings(FailoverCluster cluster) throws IOException {
+        Map<String, Object> settings = cluster.kafkaSettings();
+        // Each retry requests the metadata of all partitions, which must not become the brokers' main load.
+        int backoffMillis = Math.max(20, partitions / 20);
+        for (String backoff : List.of("retry.backoff", "reconnect.backoff")) {
+            settings.putAll(Map.of(backoff + ".ms", backoffMillis, backoff + ".max.ms", backoffMillis));
+        }
+        settings.put("metadata.recovery.strategy", "none"); // Bootstrapping again would bypass the backoff.
+        settings.put("batch.size", 256); // The buffer must hold a batch for each partition.
+        settings.put("request.timeout.ms", 30_000);
+        settings.put("max.block.ms", TIMEOUT_MILLIS);
+        settings.put("delivery.timeout.ms", TIMEOUT_MILLIS);
+        settings.put("default.api.timeout.ms", 120_000);
+        return settings;
+    }
+
+    private void createTopic(Map<String, Object> settings) throws Exception {
+        long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
+        try (Admin admin = Admin.create(settings)) {
+            while (true) {
+                try {
+                    admin.createTopics(List.of(new NewTopic(TOPIC, partitions, (short) brokers())))
+                            .all()
+                            .get();
+                    return;
+                } catch (ExecutionException e) {
+                    if (e.getCause() instanceof TopicExistsException) {
+                        return; // The client has retried after a timeout.
+                    }
+                    if (!(e.getCause() instanceof InvalidReplicationFactorException)
+                            || System.nanoTime() - deadlineNanos > 0) {
+                        throw e;
+                    }
+                    Thread.sleep(20); // Not all brokers have registered yet.
+                }
+            }
+        }
+    }
+
+    /** Looks for a mapped archive other than the JDK's own. The JVM silently ignores one that is out of date. */
+    private static boolean usesClassArchive(long pid) throws IOException {
+        return Files.readAllLines(Path.of("/proc/" + pid + "/maps")).stream()
+                .anyMatch(line -> line.contains(".jsa") && !line.contains("/lib/server/"));
+    }
+}
