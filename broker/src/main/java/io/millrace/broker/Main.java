@@ -12,6 +12,7 @@ import io.millrace.node.storage.FreeSpaceWaiter;
 import io.millrace.node.storage.StartupException;
 import java.io.PrintStream;
 import java.nio.file.Path;
+import java.security.Security;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -78,6 +79,8 @@ public final class Main implements Callable<Integer> {
     public static void main(String[] arguments) {
         // The JDK offers this only for the whole process. A renegotiation is expensive, and could change the identity.
         System.setProperty("jdk.tls.rejectClientInitiatedRenegotiation", "true");
+        // By default, a peer whose name does not exist yet stays unreachable for longer than the bootstrap delay.
+        Security.setProperty("networkaddress.cache.negative.ttl", "1");
         int exitCode = run(arguments, System.err);
         // Exit explicitly, so that a stray non-daemon thread cannot keep the process alive.
         System.exit(exitCode);

@@ -199,7 +199,8 @@ class SecureClientTest {
             return token(Instant.now().plusSeconds(3));
         });
         try (MillraceClient client = builder(transport).credentials(tokens).build()) {
-            assertNothingIsLostOrDuplicated(client, () -> Instant.now().plusMillis(3200));
+            assertNothingIsLostOrDuplicated(
+                    client, transport, () -> Instant.now().plusMillis(3200));
         }
         assertThat(threads).isNotEmpty().allMatch(thread -> thread.matches("millrace-client-\\d+"));
     }
@@ -220,7 +221,7 @@ class SecureClientTest {
             }
             client.reader(name + "-first", 0).fetch(0).join();
             issue(tls, expiry.plusSeconds(600));
-            assertNothingIsLostOrDuplicated(client, () -> expiry);
+            assertNothingIsLostOrDuplicated(client, transport, () -> expiry);
         }
     }
 
@@ -253,7 +254,7 @@ class SecureClientTest {
     }
 
     /** Once the streams are open, {@code expiry} returns the time by which their credentials will have expired. */
-    private void assertNothingIsLostOrDuplicated(MillraceClient client, Supplier<Instant> expiry) {
+    private void assertNothingIsLostOrDuplicated(MillraceClient client, Transport transport, Supplier<Instant> expiry) {
         List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         List<Integer> received = new ArrayList<>();
         try (Producer producer = client.newProducer();
@@ -277,7 +278,10 @@ class SecureClientTest {
                 poll.run();
             }
             consumer.commitSync();
-            assertThat(producer.stats().batchesRetried()).isPositive();
+            // The broker may end an idle gRPC stream first. Then no batch needs a retry.
+            if (transport == Transport.NATIVE) {
+                assertThat(producer.stats().batchesRetried()).isPositive();
+            }
         }
         assertThat(received).isEqualTo(IntStream.range(0, sent.size()).boxed().toList());
         assertThat(admin.reader(name, 0).offsets().join().latest()).isEqualTo(sent.size());

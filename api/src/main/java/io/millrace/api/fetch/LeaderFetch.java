@@ -47,6 +47,11 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     /** The wait of a fetch that cannot wait at a partition, because too many others do. */
     private static final long OVERLOAD_WAIT_MILLIS = 100;
 
+    /** Each wake scans the session. Later ones are delayed, because every write behind an open transaction causes one. */
+    private static final int PROMPT_WAKES_MAX = 8;
+
+    private static final long WAKE_DELAY_MILLIS = 5;
+
     /** The broker's side of a fetch. */
     record Backend(OptionalInt broker, int partitionBytesMax, ExceptionMapper errors, Executor executor) {}
 
@@ -114,6 +119,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         private final Map<CachedPartition, Integer> indexes = new HashMap<>();
 
         private boolean finished;
+        private int waits;
 
         Attempt(ReadLimits limits, int budget) {
             this.budget = budget;
@@ -155,7 +161,10 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             }
             boolean isDone = reads.result().isDone();
             if (!isDone && waiting) {
-                session.watch(this::advanceLater);
+                Executor wake = ++waits <= PROMPT_WAKES_MAX
+                        ? executor
+                        : CompletableFuture.delayedExecutor(WAKE_DELAY_MILLIS, TimeUnit.MILLISECONDS, executor);
+                session.watch(() -> wake.execute(this::advance));
             }
             return isDone;
         }

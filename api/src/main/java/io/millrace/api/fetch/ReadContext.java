@@ -166,6 +166,7 @@ public final class ReadContext {
     }
 
     /** Completes a future with true at the given time, or when the call ends. Completing it earlier stops the timer. */
+    @SuppressWarnings("CollectionUndefinedEquality") // The futures are compared by identity.
     void startTimer(CompletableFuture<Boolean> expired, long atMillis) {
         timers.add(expired);
         var unused = expired.completeOnTimeout(true, isClosed() ? 0 : atMillis - nowMillis(), TimeUnit.MILLISECONDS)

@@ -201,8 +201,8 @@ public final class PartitionReader {
         int bytes = Math.max(1, selection.fetchBytes());
         long waitUntil = gateway.nowMillis() + waitMillis;
         long deadline = waitUntil + ATTEMPT_TIMEOUT_MILLIS;
-        PartitionRequest fromLeader =
-                new PartitionRequest.Fetch(from, bytes, 1, waitUntil, ReadMode.leader(readCommitted));
+        PartitionRequest fromLeader = new PartitionRequest.Fetch(
+                from, bytes, 1, waitUntil, ReadMode.leader(readCommitted), 0, selection.endOffset);
         ReadMode anyReplica = new ReadMode(true, false, readCommitted);
         PartitionRequest nearest = new PartitionRequest.Fetch(from, bytes, 1, 0, anyReplica, 0, selection.endOffset);
         return gateway.send(target, nearest, deadline)
@@ -216,6 +216,13 @@ public final class PartitionReader {
             PartitionKey partition, Selection selection, PartitionReply.Fetched fetched, Function<ReadResult, T> then) {
         long from = selection.next;
         boolean hasCapacity = selection.addAll(fetched.batches().batches());
+        if (!selection.copies
+                && selection.records.isEmpty()
+                && selection.next > from
+                && selection.endOffset != Long.MAX_VALUE) {
+            selection.endOffset = Long.MAX_VALUE; // The range had only aborted records. Skip the rest in larger steps.
+            return fetch(partition, selection, 0, then);
+        }
         long remaining = selection.wanted == null ? Long.MAX_VALUE : selection.wantedFrom(selection.next);
         // Continue at the next wanted offset. A fetch without progress has reached the end of the readable log.
         if (hasCapacity && selection.next > from && remaining != Long.MAX_VALUE) {
@@ -299,7 +306,7 @@ public final class PartitionReader {
                     next = offset;
                     return false;
                 }
-                records.add(copies ? copyOf(cursor) : cursor.toRecord());
+                records.add(copies || cursor.batchBytes() > RANGE_BYTES_MAX ? copyOf(cursor) : cursor.toRecord());
                 stamps.add(stamp);
             }
             return true;

@@ -1,5 +1,7 @@
 package io.millrace.broker.listener.kafka;
 
+import io.millrace.shaded.kafka.common.message.ProduceRequestData;
+
 /**
  * Limits the batches in flight of a producer that writes to many partitions with each request.
  *

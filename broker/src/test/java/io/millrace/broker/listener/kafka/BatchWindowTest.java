@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import java.util.Collections;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;

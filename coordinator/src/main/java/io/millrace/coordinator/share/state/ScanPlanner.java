@@ -278,6 +278,8 @@ final class ScanPlanner {
                     && context.scansInFlight < SCANS_MAX
                     && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, stock)))) {
                 boolean isRedrive = key.partition() == REDRIVE_PARTITION;
+                int wanted =
+                        isRedrive || !state.settings.filter().isEmpty() ? 2 * stock : Math.min(2 * stock, capacity());
                 ShareEffect.Scan scan = new ShareEffect.Scan(
                         state.name,
                         ++context.lastEffectId,
@@ -285,7 +287,7 @@ final class ScanPlanner {
                         cursor.getPosition(),
                         isRedrive ? key.topicId() : 0,
                         isRedrive ? "" : state.settings.filter(),
-                        Math.min(RECORDS_MAX, Math.max(2 * stock, context.limits.groupTrackedMin())),
+                        Math.min(RECORDS_MAX, Math.max(wanted, context.limits.groupTrackedMin())),
                         ++context.scansInFlight <= LONG_POLLS_MAX ? LONG_POLL_MILLIS : SHORT_POLL_MILLIS,
                         state.consumer(),
                         !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key),

@@ -68,7 +68,7 @@ final class BoringSslContexts implements AutoCloseable {
                 .findFirst();
     }
 
-    private static boolean supports(PublicKey key) {
+    static boolean supports(PublicKey key) {
         return key instanceof ECPublicKey ec
                 ? ec.getParams().getOrder().bitLength() <= 384
                 : key.getAlgorithm().equals("RSA");

@@ -300,6 +300,7 @@ public final class BrokerTls implements AutoCloseable {
         try {
             TlsFiles files = TlsFiles.read(settings);
             if (!files.equals(current.files()) && !reloader.isShutdown()) {
+                checkPeersAccept(files);
                 current = TlsContexts.create(files, brokerId, revocations::contains);
                 selectProvider();
                 logLoaded();
@@ -312,6 +313,16 @@ public final class BrokerTls implements AutoCloseable {
                 LOG.warn("Cannot reload the TLS files, so the previous ones stay in use: {}", failure.get());
             }
             reloadFailure = failure;
+        }
+    }
+
+    /** This broker could fall back to the JDK, but the others would reject its next replication connection. */
+    private void checkPeersAccept(TlsFiles files) throws IOException {
+        if (!settings.jdkOnly()
+                && BoringSslContexts.findUnsupported(current.files()).isEmpty()
+                && !BoringSslContexts.supports(files.identity().certificate().getPublicKey())) {
+            throw new IOException(
+                    "BoringSSL does not support the type of the new key; first set millrace.security.tls.provider to jdk on all brokers");
         }
     }
 

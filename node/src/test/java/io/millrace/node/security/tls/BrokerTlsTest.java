@@ -301,7 +301,11 @@ class BrokerTlsTest {
 
         identity.write(files.certificate, files.key);
         tls.reload();
-
+        if (!isSupported && provider.equals("auto")) {
+            assertThat(served()).as("running peers would reject the key").isNotEqualTo(identity.certificate());
+            tls.close();
+            tls = files.open();
+        }
         assertThat(served()).isEqualTo(identity.certificate());
         assertThat(clientPort() instanceof ReferenceCounted).isEqualTo(isSupported && provider.equals("auto"));
         assertThat(handshake(replicationClient(), replicationPort())).isPresent();

@@ -31,6 +31,8 @@ import java.util.concurrent.ThreadLocalRandom;
  * flight. After a reconnect, the client gets FETCH_SESSION_ID_NOT_FOUND and sends a full fetch, as after an eviction.
  */
 final class FetchHandler {
+    private static final int UNCHARGED_WAIT_MILLIS_MAX = 100;
+
     /** See {@link ThrottleTime}. */
     private static final int CLIENT_PAUSES_VERSION = 8;
 
@@ -89,7 +91,9 @@ final class FetchHandler {
     private CompletionStage<FetchResponseData> fullFetch(FetchRequestData data, KafkaRequest request) {
         FetchSession session = api.newSession(request.context());
         putPartitions(session, data);
-        if (data.sessionEpoch() == INITIAL_EPOCH && session.tryRetain()) {
+        if (!session.tryRetain()) { // A waiting fetch needs the memory of a session, even if it does not ask for one.
+            data.setMaxWaitMs(Math.min(data.maxWaitMs(), UNCHARGED_WAIT_MILLIS_MAX));
+        } else if (data.sessionEpoch() == INITIAL_EPOCH) {
             return fetchInSession(ThreadLocalRandom.current().nextInt(1, Integer.MAX_VALUE), session, data, request);
         }
         var read = read(session, data, request).whenComplete((fetched, thrown) -> session.close());
