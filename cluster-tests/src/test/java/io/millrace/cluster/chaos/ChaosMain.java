@@ -18,7 +18,7 @@ final class ChaosMain {
     private static final String USAGE =
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
-                             [--transactions] [--queues] [--max-gap SECONDS]
+                             [--transactions] [--queues] [--max-gap SECONDS] [--partitions N]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -37,8 +37,8 @@ final class ChaosMain {
               --queues       also run a share group with key order, delayed messages and a route
               --max-gap N    fail if such a gap lasts longer than N seconds (default: no limit)
               --keep         keep logs and data even if all checks pass
-              --consumers N  also run, kill and restart N consumers of one group, on 12 partitions
-                             (default: no consumers and 3 partitions)
+              --consumers N  also run, kill and restart N consumers of one group (default: none)
+              --partitions N partitions of the topic (default: 3, or 12 with consumers)
               --rate N       total number of 1 KiB records per second (default: 1000)
             """;
 
@@ -48,6 +48,7 @@ final class ChaosMain {
     private long gapMillisMax = Long.MAX_VALUE;
     private int failovers;
     private int consumers;
+    private int partitions;
     private boolean keep;
     private boolean secure;
     private boolean kafka;
@@ -103,6 +104,7 @@ final class ChaosMain {
                 case "--seed" -> seed = value;
                 case "--rate" -> recordsPerSecond = Math.toIntExact(value);
                 case "--consumers" -> consumers = Math.toIntExact(value);
+                case "--partitions" -> partitions = Math.toIntExact(value);
                 case "--failovers" -> failovers = Math.toIntExact(value);
                 default -> throw new IllegalArgumentException("unknown option '" + option + "'");
             }
@@ -146,12 +148,14 @@ final class ChaosMain {
     }
 
     private boolean chaos(Path directory) throws Exception {
+        if (partitions == 0) {
+            partitions = consumers > 0 ? 12 : 3;
+        }
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
-                + millis / 1_000 + " --seed " + seed + " --rate " + recordsPerSecond
+                + millis / 1_000 + " --seed " + seed + " --rate " + recordsPerSecond + " --partitions " + partitions
                 + (consumers > 0 ? " --consumers " + consumers : "")
                 + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
                 + (queues ? " --queues" : ""));
-        int partitions = consumers > 0 ? 12 : 3;
         try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed, secure)) {
             closeOnExit(run);
             return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
