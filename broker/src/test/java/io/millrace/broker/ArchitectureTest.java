@@ -98,6 +98,8 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule THE_API_IS_PROTOCOL_NEUTRAL = noClasses()
             .that()
+            .haveNameNotMatching(".*BoringSslContexts.*") // It uses Netty only as a TLS library.
+            .and()
             .resideInAnyPackage("io.millrace.api..", "io.millrace.node.error..", "io.millrace.node.security..")
             .should()
             .dependOnClassesThat()
