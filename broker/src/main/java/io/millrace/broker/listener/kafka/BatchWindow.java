@@ -12,6 +12,9 @@ import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 final class BatchWindow {
     static final int BATCHES_MAX = 200;
 
+    /** The limit once the window has been full. A producer that is short of memory puts fewer batches in a request. */
+    static final int LATER_BATCHES_MAX = 64;
+
     private final Runnable shrinkReceiveBuffer;
     private volatile int batchesPerRequest;
     private boolean hasBeenFull;
@@ -32,7 +35,7 @@ final class BatchWindow {
 
     /** Returns whether to stop reading with this many produce requests in flight. Runs on the event loop. */
     boolean isFull(int requests) {
-        boolean isFull = (long) requests * batchesPerRequest >= BATCHES_MAX;
+        boolean isFull = (long) requests * batchesPerRequest >= (hasBeenFull ? LATER_BATCHES_MAX : BATCHES_MAX);
         if (isFull && !hasBeenFull) {
             hasBeenFull = true;
             shrinkReceiveBuffer.run();

@@ -26,7 +26,8 @@ class BatchWindowTest {
         parse(333, -1);
         assertThat(window.isFull(0)).isFalse();
         assertThat(window.isFull(1)).isTrue();
-        assertThat(window.isFull(2)).isTrue();
+        parse(BatchWindow.LATER_BATCHES_MAX, -1);
+        assertThat(window.isFull(1)).isTrue();
         assertThat(shrinks).hasValue(1);
     }
 
