@@ -92,7 +92,7 @@ rebuild() {
     kill -KILL "$(pid_of $follower)"
     rm -r "$data/broker-$follower/data/replicas/rebuild-0~"*
     began="$(date +%s.%N)"
-    quickstart >/dev/null
+    quickstart start >/dev/null
     until page $port topics/rebuild/partitions/0 |
       grep -q "\"brokerId\":$follower,\"voter\":true,\"matchIndex\":[1-9][0-9]*,\"lagEntries\":0,"; do sleep 0.2; done
     awk -v a="$began" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f\n", b - a }'
@@ -135,5 +135,5 @@ readers() {
   done
 }
 
-quickstart >/dev/null # also creates the class archives
+quickstart start >/dev/null # also creates the class archives
 for scenario in "${scenarios[@]}"; do $scenario; done
