@@ -46,7 +46,8 @@ class SerialNamesTest {
             controller.unregister-broker controller.upgrade-features
             leader-directory.ack leader-directory.update metadata-outcome.applied
             metadata-outcome.no-leader metadata-outcome.outcome-unknown metadata-outcome.overloaded
-            metadata-outcome.replica-failed metadata.forwarded-proposal partition.status raft.hard-state
+            metadata-outcome.replica-failed metadata.forwarded-proposal partition.remote-read-failed
+            partition.status raft.hard-state
             controller.change-security controller-reply.security-change-rejected status.request status.response
             """;
 

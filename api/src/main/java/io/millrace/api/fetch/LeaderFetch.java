@@ -303,7 +303,8 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             return fetched(LogSlice.EMPTY, at);
         }
         LogSlice slice = LogSlice.from(leader.log().readCached(offset, at.commitIndex(), maxBytes), offset, maxBytes);
-        if (slice.recordCount(0) == 0 || offset < leader.log().compactedEndOffset()) {
+        if (slice.recordCount(0) == 0
+                || offset < Math.max(leader.log().compactedEndOffset(), leader.restoredEndOffset())) {
             return null;
         } else if (mode.readCommitted()
                 && (slice.nextOffset() > at.lastStableOffset()

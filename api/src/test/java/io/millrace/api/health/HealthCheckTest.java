@@ -110,7 +110,8 @@ class HealthCheckTest {
                 90,
                 0,
                 new ProposalCounters(0, 0, 0),
-                peers);
+                peers,
+                null);
     }
 
     private HealthCheck.Result check() {

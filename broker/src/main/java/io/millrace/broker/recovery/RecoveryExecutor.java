@@ -19,11 +19,7 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.protocol.Bytes;
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatchFilter;
-import io.millrace.protocol.record.RecordBatches;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -100,15 +96,9 @@ final class RecoveryExecutor {
         }
     }
 
-    /** Returns a batch that covers offsets but has no records. Its timestamp is 0, so that searches by time skip it. */
     private Payload gap(long baseOffset, int offsets) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(2 * RecordBatch.HEADER_SIZE);
-        builder.tryAppend(0, null, null, List.of());
-        byte[] bytes = builder.build().toByteArray();
-        RecordBatches.assignOffsets(bytes, 0, bytes.length, baseOffset, (int) Math.min(plan.term(), Integer.MAX_VALUE));
-        RecordBatch empty = RecordBatchFilter.empty(RecordBatch.at(Bytes.wrap(bytes), 0));
         return Payload.wrap(
-                RecordBatchFilter.endBefore(empty, baseOffset + offsets).bytes().toByteArray());
+                RecordBatchFilter.gap(baseOffset, offsets, plan.term()).bytes().toByteArray());
     }
 
     private SegmentedLog open(String group, OffsetReader offsets) throws IOException {

@@ -238,7 +238,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         .deduplication()
                         .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),
                 compaction(topicSettings),
-                new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)));
+                new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)),
+                Optional.empty());
     }
 
     private Retention retention(TopicSettings topic) {

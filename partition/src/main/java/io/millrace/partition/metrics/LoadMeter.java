@@ -21,6 +21,7 @@ public final class LoadMeter {
     private final AtomicLong logStartOffset = new AtomicLong();
     private final PublishedOffsets offsets = new PublishedOffsets();
     private volatile @Nullable ReplicaLog log;
+    private volatile long restoredEndOffset;
 
     public PublishedOffsets offsets() {
         return offsets;
@@ -100,5 +101,14 @@ public final class LoadMeter {
     /** Returns the number of other members not known to have everything that was committed a second ago. */
     public int laggingMembers() {
         return laggingMembers.get();
+    }
+
+    public void setRestoredEndOffset(long offset) {
+        restoredEndOffset = offset;
+    }
+
+    /** Returns the offset below which {@link #log} has only empty batches, in place of restored records. */
+    public long restoredEndOffset() {
+        return restoredEndOffset;
     }
 }

@@ -31,6 +31,9 @@ public record Backoff(Duration delay, Duration delayMax) {
     /** The target of a coordinator's write. */
     public static final Backoff BACKGROUND_WRITE = ofMillis(100, 5_000);
 
+    /** The object store of tiered storage. */
+    public static final Backoff OBJECT_STORE = ofMillis(1_000, 15_000);
+
     /** The cause of a broker's restart within its process. */
     public static final Backoff BROKER_RESTART = ofMillis(1_000, 30_000);
 

@@ -2,13 +2,33 @@ package io.millrace.partition.producer;
 
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
-/** The replicated log start offset of a partition: the highest offset that a committed entry has set (decision 014). */
+/**
+ * The replicated log start offset of a partition: the highest offset that a committed entry has set (decision 014).
+ * It also tracks the committed {@link ManifestPointer}, which contains such an offset.
+ */
 final class LogStartOffset {
     /** The offsets of uncommitted entries, by index. */
     private final NavigableMap<Long, Long> uncommitted = new TreeMap<>();
 
+    private final NavigableMap<Long, ManifestPointer> uncommittedManifests = new TreeMap<>();
+
     private long committed;
+    private @Nullable ManifestPointer manifest;
+
+    @Nullable ManifestPointer manifest() {
+        return manifest;
+    }
+
+    void advanceManifest(@Nullable ManifestPointer pointer) {
+        manifest = ManifestPointer.later(manifest, pointer);
+        advanceTo(pointer == null ? 0 : pointer.startOffset());
+    }
+
+    void onManifestAppended(long index, ManifestPointer pointer) {
+        uncommittedManifests.put(index, pointer);
+    }
 
     long committed() {
         return committed;
@@ -24,9 +44,13 @@ final class LogStartOffset {
 
     void onTruncated(long fromIndex) {
         uncommitted.tailMap(fromIndex, true).clear();
+        uncommittedManifests.tailMap(fromIndex, true).clear();
     }
 
     void onCommitted(long index) {
+        while (!uncommittedManifests.isEmpty() && uncommittedManifests.firstKey() <= index) {
+            advanceManifest(uncommittedManifests.pollFirstEntry().getValue());
+        }
         while (!uncommitted.isEmpty() && uncommitted.firstKey() <= index) {
             advanceTo(uncommitted.pollFirstEntry().getValue());
         }

@@ -53,6 +53,8 @@ public final class ProducerState {
 
         record LogStartUpdate(long index, long offset) implements LogUpdate {}
 
+        record ManifestUpdate(long index, ManifestPointer pointer) implements LogUpdate {}
+
         record TimeUpdate(long index, LogTime time) implements LogUpdate {}
 
         record DigestUpdate(long index, long term, Digest digest) implements LogUpdate {
@@ -85,6 +87,9 @@ public final class ProducerState {
 
     /** The first byte of the transaction index. */
     private static final byte TRANSACTIONS_MARKER = 18;
+
+    /** The first byte of the manifest pointer. */
+    private static final byte MANIFEST_MARKER = 19;
 
     private static final int LOG_START_BYTES = 1 + Long.BYTES;
 
@@ -239,6 +244,8 @@ public final class ProducerState {
             transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
         } else if (update instanceof LogUpdate.LogStartUpdate start) {
             logStart.onAppended(start.index(), start.offset());
+        } else if (update instanceof LogUpdate.ManifestUpdate manifest) {
+            logStart.onManifestAppended(manifest.index(), manifest.pointer());
         } else {
             throw new IllegalStateException("Unhandled update: " + update);
         }
@@ -331,6 +338,16 @@ public final class ProducerState {
         return logStart.committed();
     }
 
+    /** Returns the committed manifest pointer, or null if the partition has no remote log. */
+    public @Nullable ManifestPointer manifest() {
+        return logStart.manifest();
+    }
+
+    /** Adopts a pointer that is known to be committed, unless the current one is later. */
+    public void advanceManifest(@Nullable ManifestPointer pointer) {
+        logStart.advanceManifest(pointer);
+    }
+
     /** Raises the log start offset to one that is known to be committed. */
     public void advanceLogStartOffset(long offset) {
         logStart.advanceTo(offset);
@@ -360,6 +377,7 @@ public final class ProducerState {
         copy.committed = committed;
         copy.transactions.copyCommitted(transactions);
         copy.advanceLogStartOffset(logStartOffset());
+        copy.advanceManifest(manifest());
         copy.missingHashes = missingHashes;
         for (PendingDigest pending : digests) {
             if (pending.digestUpdate().index() <= committed) {
@@ -382,15 +400,24 @@ public final class ProducerState {
      *
      * <p>A {@link TransactionIndex} that is not empty precedes either form, after the marker 18. A log start offset other
      * than 0 comes first: {@code marker, 1 byte: 17 │ offset, 8}.
+     * A {@link ManifestPointer} is between the two: {@code marker, 1 byte: 19 │ size, 4 │ pointer}.
      */
     public byte[] toBytes() {
         byte[] producerBytes = producerBytes();
         int logStartBytes = logStartOffset() == 0 ? 0 : LOG_START_BYTES;
         int transactionBytes = transactions.isEmpty() ? 0 : 1 + transactions.sizeInBytes();
-        ByteWriter to = new ByteWriter(logStartBytes + transactionBytes + producerBytes.length);
+        ManifestPointer manifest = manifest();
+        ByteWriter to =
+                new ByteWriter(logStartBytes + encodedBytes(manifest) + transactionBytes + producerBytes.length);
         if (logStartBytes > 0) {
             to.put(LOG_START_MARKER, 1);
             to.put(logStartOffset(), Long.BYTES);
+        }
+        if (manifest != null) {
+            byte[] pointer = manifest.toBytes();
+            to.put(MANIFEST_MARKER, 1);
+            to.put(pointer.length, 4);
+            to.put(pointer);
         }
         if (transactionBytes > 0) {
             to.put(TRANSACTIONS_MARKER, 1);
@@ -439,7 +466,8 @@ public final class ProducerState {
      */
     public static ProducerState fromBytes(byte[] bytes, Optional<DedupBounds> bounds) {
         long logStartOffset = logStartOffsetIn(bytes, 0, bytes.length);
-        int position = logStartOffset == 0 ? 0 : LOG_START_BYTES;
+        ManifestPointer manifest = manifestIn(bytes);
+        int position = (logStartOffset == 0 ? 0 : LOG_START_BYTES) + encodedBytes(manifest);
         TransactionIndex stored = new TransactionIndex();
         if (position < bytes.length && bytes[position] == TRANSACTIONS_MARKER) {
             ByteReader from = new ByteReader("transaction index", bytes);
@@ -451,7 +479,23 @@ public final class ProducerState {
         stored.restoreTime(state.timeMillis());
         state.transactions.copyCommitted(stored);
         state.advanceLogStartOffset(logStartOffset);
+        state.advanceManifest(manifest);
         return state;
+    }
+
+    /** Returns the manifest pointer in the output of {@link #toBytes}, or null if there is none. */
+    public static @Nullable ManifestPointer manifestIn(byte[] bytes) {
+        int position = logStartOffsetIn(bytes, 0, bytes.length) == 0 ? 0 : LOG_START_BYTES;
+        if (position >= bytes.length || bytes[position] != MANIFEST_MARKER) {
+            return null;
+        }
+        ByteReader from = new ByteReader("manifest pointer", bytes);
+        from.bytes(position + 1);
+        return ManifestPointer.fromBytes(from.bytes((int) from.get(4)));
+    }
+
+    private static int encodedBytes(@Nullable ManifestPointer manifest) {
+        return manifest == null ? 0 : 1 + 4 + manifest.toBytes().length;
     }
 
     /** Returns the log start offset in the output of {@link #toBytes}, which occupies this range of the array. */

@@ -4,6 +4,7 @@ import io.millrace.partition.producer.ProducerState.LogUpdate;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Loads a replica's {@link ProducerState} after a start and then keeps it in step with the log.
@@ -68,6 +69,11 @@ public final class ProducerStateLoader {
     /** Returns the log start offset as of the committed entries that have been replayed. */
     public long logStartOffset() {
         return state.logStartOffset();
+    }
+
+    /** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
+    public @Nullable ManifestPointer manifest() {
+        return state.manifest();
     }
 
     /** Returns the transactions of the committed entries, or empty until {@link #hasAllCommitted()}. */

@@ -14,6 +14,7 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.japi.function.Function;
 import io.millrace.partition.hosting.ReplicaSupervisor;
+import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.LogClosedException;
 import io.millrace.partition.raft.log.LogCorruption;
@@ -30,6 +31,7 @@ import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.runtime.RaftGroup;
 import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.snapshot.StateMachine;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
@@ -49,13 +51,16 @@ import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.recovery.ProducerSnapshotStore;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
+import io.millrace.partition.replica.remote.TieringCheck;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One replica of a partition: the actor that serves produce and fetch requests on top of a Raft log. Its child, a
@@ -90,6 +95,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
     private final ReplicaCompaction compaction;
+    private final ReplicaTiering tiering;
     private final ReassignmentTracker reassignment;
     private final LeadershipReporter leadership;
     private final LeadershipTransfer leadershipTransfer;
@@ -139,14 +145,18 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.disk = context.disk();
         this.defaultSegmentBytes = context.log().segmentBytes();
         AtomicLong logStartOffset = new AtomicLong();
-        this.raft = spawnRaftMember(actor, spec, context, logStartOffset);
+        AtomicReference<@Nullable ManifestPointer> manifest = new AtomicReference<>();
+        this.raft = spawnRaftMember(
+                actor, spec, context, () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get())
+                        .withManifest(manifest.get()));
 
         Executor logDispatcher =
                 actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
         this.producerState = new ProducerStateManager(
                 actor, spec.id(), spec.dedup(), disk, logDispatcher, snapshotIntervalBytes, new ProducerStateOwner());
-        this.state = new ReplicaState(spec, raft, eventQueue::isPaused, producerState::transactions, logStartOffset);
+        this.state = new ReplicaState(
+                spec, raft, eventQueue::isPaused, producerState::transactions, logStartOffset, manifest);
         WriteAdmission admission = new WriteAdmission(
                 spec.dedup().isPresent(),
                 () -> latestSettings.get().producerExpiryMillis(),
@@ -160,24 +170,28 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
         this.compaction = new ReplicaCompaction(actor, state, raft);
+        this.tiering = new ReplicaTiering(actor, state, raft, context);
         this.reassignment = new ReassignmentTracker(state);
         this.leadershipTransfer =
                 new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isReachable);
         this.status = new StatusReporter(
                 state,
                 writes,
+                tiering,
                 new PendingStatusRequests(raft, actor.messageAdapter(RaftStatus.class, RaftStatusReceived::new)));
         this.eventHandler = new RaftEventHandler(
                 actor,
                 state,
                 raft,
                 eventQueue,
-                new RaftEventHandler.Listeners(producerState, writes, reads, retention, reassignment, leadership));
+                new RaftEventHandler.Listeners(
+                        producerState, writes, reads, retention, tiering, reassignment, leadership));
         retention.subscribe();
         subscribeToFrequentChecks(spec);
     }
 
     private void subscribeToFrequentChecks(ReplicaSpec spec) {
+        tiering.onConfigured();
         if (spec.compaction().isPresent() || spec.segments().ageMillis() < FrequentCheck.SEGMENT_AGE_MAX.toMillis()) {
             getContext()
                     .getSystem()
@@ -194,7 +208,10 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private static ActorRef<RaftCommand> spawnRaftMember(
-            ActorContext<ReplicaMessage> actor, ReplicaSpec spec, ReplicaContext context, AtomicLong logStartOffset) {
+            ActorContext<ReplicaMessage> actor,
+            ReplicaSpec spec,
+            ReplicaContext context,
+            Supplier<StateMachine> snapshotMachines) {
         Membership initial = Membership.ofVoters(
                 spec.bootstrapBrokers().stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new)));
         RaftGroup group = new RaftGroup(
@@ -203,7 +220,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 spec.isBootstrapMember(),
                 spec.otherReplicas(),
                 OffsetReader.recordBatches(),
-                () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get()),
+                snapshotMachines,
                 ProducerSnapshotStore::deleteAll);
         long segmentBytes = spec.segments().bytes().orElse(context.log().segmentBytes());
         ActorRef<RaftCommand> member = actor.spawn(
@@ -243,6 +260,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
                 .onMessage(CompactionCheck.class, withLatestSpec(compaction::onCheck))
                 .onMessage(FrequentCheck.class, withLatestSpec(this::onFrequentCheck))
+                .onMessage(TieringCheck.class, withLatestSpec(tiering::onCheck))
+                .onMessage(ReplicaTiering.StepEnded.class, withLatestSpec(tiering::onStepEnded))
                 .onMessage(ReplicaCompaction.Finished.class, handle(compaction::onFinished))
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
@@ -255,6 +274,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onSignal(PostStop.class, signal -> {
                     state.stopServing();
                     compaction.cancel();
+                    tiering.abandon();
                     return this;
                 })
                 .build();
@@ -504,6 +524,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         writes.onStopped(reason);
         reads.rejectAll();
         retention.abandonProposed();
+        tiering.abandon();
         status.onStopped();
         if (!deleting) { // The broker no longer tracks the leaders of a deleted topic.
             leadership.reportLeader();

@@ -12,7 +12,6 @@ import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.partition.replica.produce.WriteHandler;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
 import java.util.List;
 import java.util.OptionalLong;
@@ -37,6 +36,7 @@ final class RaftEventHandler {
             WriteHandler writes,
             ReadHandler reads,
             RetentionEnforcer retention,
+            ReplicaTiering tiering,
             ReassignmentTracker reassignment,
             LeadershipReporter leadership) {}
 
@@ -50,6 +50,7 @@ final class RaftEventHandler {
     private final WriteHandler writes;
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
+    private final ReplicaTiering tiering;
     private final ReassignmentTracker reassignment;
     private final LeadershipReporter leadership;
 
@@ -67,6 +68,7 @@ final class RaftEventHandler {
         this.writes = listeners.writes();
         this.reads = listeners.reads();
         this.retention = listeners.retention();
+        this.tiering = listeners.tiering();
         this.reassignment = listeners.reassignment();
         this.leadership = listeners.leadership();
     }
@@ -109,6 +111,7 @@ final class RaftEventHandler {
     void onProducerStateAdvanced() {
         state.publishOffsets();
         retention.onCommitted();
+        tiering.onCommitted();
         serveIfReady();
         reads.onCommitted(); // the last stable offset may have advanced
     }
@@ -120,7 +123,7 @@ final class RaftEventHandler {
         leadership.load().setLog(started.log());
         state.setOffsets(new PartitionOffsets(
                 started.lastIndex(), started.nextOffset(), started.log().startOffset()));
-        started.start().ifPresent(start -> state.advanceLogStartOffset(PartitionStateMachine.logStartOffset(start)));
+        started.start().ifPresent(state::startFrom);
         state.skipRecordsThatAreNotStored();
         producerState.onStarted(started);
         ReplicaSpec spec = state.spec();
@@ -163,7 +166,7 @@ final class RaftEventHandler {
         state.setOffsets(new PartitionOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
         state.offsets().onCommitted(index);
         producerState.onSnapshotInstalled(snapshot);
-        state.advanceLogStartOffset(PartitionStateMachine.logStartOffset(snapshot));
+        state.startFrom(snapshot);
         state.skipRecordsThatAreNotStored();
         state.quorumFlush().onTruncated(0);
         retention.onCommitted();
@@ -181,6 +184,7 @@ final class RaftEventHandler {
         state.publishOffsets();
         writes.onCommitted(committed.index());
         retention.onCommitted();
+        tiering.onCommitted();
         serveIfReady();
         writes.propose();
         reads.onCommitted();
@@ -206,6 +210,7 @@ final class RaftEventHandler {
         writes.onRoleChanged();
         reads.rejectAll();
         retention.abandonProposed();
+        tiering.abandon();
         leadership.reportLeader();
     }
 
@@ -219,7 +224,7 @@ final class RaftEventHandler {
     }
 
     private void serveIfReady() {
-        if (!state.isServing() && state.isEstablishedLeader() && producerState.isLoaded()) {
+        if (!state.isServing() && state.isEstablishedLeader() && producerState.isLoaded() && !state.isRestoring()) {
             state.startServing();
             writes.onLeaderReady(state.offsets().logEndOffset());
             leadership.publishLoad();

@@ -5,6 +5,7 @@ import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.SegmentPolicy;
+import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.protocol.FlushPolicy;
 import java.util.List;
 import java.util.Optional;
@@ -22,6 +23,7 @@ import java.util.Optional;
  * @param dedup the topic's content deduplication limits, or empty if it is off
  * @param compaction the topic's compaction settings, or empty if it is not compacted
  * @param segments the topic's limits for the active segment
+ * @param tiering the settings of tiered storage, or empty if it is off
  */
 public record ReplicaSpec(
         ReplicaId id,
@@ -33,7 +35,8 @@ public record ReplicaSpec(
         int minInSync,
         Optional<DedupBounds> dedup,
         Optional<CompactionPolicy> compaction,
-        SegmentPolicy segments) {
+        SegmentPolicy segments,
+        Optional<TieringPolicy> tiering) {
     public ReplicaSpec {
         bootstrapBrokers = List.copyOf(bootstrapBrokers);
     }

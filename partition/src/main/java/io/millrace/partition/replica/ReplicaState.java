@@ -3,6 +3,8 @@ package io.millrace.partition.replica;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.RecentFsyncs;
@@ -12,17 +14,22 @@ import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.compaction.QuorumFlushTracker;
 import io.millrace.partition.replica.compaction.ReplicaCompaction;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.recovery.PrefixTruncation;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.protocol.FlushPolicy;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +49,9 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
 
     /** The Raft member reads this when it builds a snapshot. */
     private final AtomicLong logStartOffset;
+
+    /** The latest pointer that is known to be committed. The Raft member reads this too. */
+    private final AtomicReference<@Nullable ManifestPointer> manifest;
 
     private boolean isLogStartOffsetKnown;
     private ReplicaSpec spec;
@@ -68,7 +78,9 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
             ActorRef<RaftCommand> raft,
             BooleanSupplier isLookingUpOffset,
             Supplier<Optional<TransactionIndex>> transactions,
-            AtomicLong logStartOffset) {
+            AtomicLong logStartOffset,
+            AtomicReference<@Nullable ManifestPointer> manifest) {
+        this.manifest = manifest;
         this.logStartOffset = logStartOffset;
         this.spec = spec;
         this.raft = raft;
@@ -128,8 +140,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     }
 
     /** Makes the records before this offset unreadable. A lower offset than the current one is ignored. */
-    @Override
-    public void advanceLogStartOffset(long offset) {
+    void advanceLogStartOffset(long offset) {
         logStartOffset.accumulateAndGet(offset, Math::max);
         publishOffsets();
     }
@@ -156,17 +167,67 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
      * Advances the log start offset to the first stored record. The snapshot can hold an older offset, because a
      * compacted log is deleted or shortened without a new snapshot.
      */
-    void skipRecordsThatAreNotStored() {
+    @Override
+    public void skipRecordsThatAreNotStored() {
+        long first = firstStoredOffset();
+        ManifestPointer remote = manifest();
+        if (remote == null || remote.endOffset() < first) {
+            advanceLogStartOffset(first);
+        }
+    }
+
+    /** Adopts the manifest pointer and the log start offset of the snapshot that precedes the log. */
+    void startFrom(Snapshot snapshot) {
+        advanceManifest(ProducerState.manifestIn(snapshot.state().toByteArray()));
+        advanceLogStartOffset(PartitionStateMachine.logStartOffset(snapshot));
+    }
+
+    @Override
+    public @Nullable ManifestPointer manifest() {
+        return manifest.get();
+    }
+
+    void advanceManifest(@Nullable ManifestPointer committed) {
+        if (committed != null) {
+            manifest.set(ManifestPointer.later(manifest(), committed));
+            load.setRestoredEndOffset(restoredEndOffset());
+        }
+    }
+
+    @Override
+    public Optional<RemoteLog> remoteLog() {
+        return spec.tiering().map(TieringPolicy::log);
+    }
+
+    @Override
+    public long localStartOffset() {
+        return manifest() == null ? 0 : Math.max(firstStoredOffset(), restoredEndOffset());
+    }
+
+    long restoredEndOffset() {
+        ManifestPointer remote = manifest();
+        return remote == null ? 0 : remote.restoredEndOffset();
+    }
+
+    /** Returns whether the partition must not serve yet, because its log does not follow the restored records. */
+    boolean isRestoring() {
+        return spec.tiering().filter(TieringPolicy::restored).isPresent()
+                && (manifest() == null || offsets().highWatermark() < restoredEndOffset());
+    }
+
+    private long firstStoredOffset() {
         long entriesStart = log().startOffset(); // read first: a compacted log is installed before a truncation
-        advanceLogStartOffset(log().compacted()
+        return log().compacted()
                 .filter(file -> file.endOffset() >= entriesStart)
                 .map(CompactedLogSummary::startOffset)
-                .orElse(entriesStart));
+                .orElse(entriesStart);
     }
 
     @Override
     public boolean isLogStartOffsetKnown() {
-        return isLogStartOffsetKnown && logStartOffset() <= offsets().highWatermark();
+        return isLogStartOffsetKnown
+                && !isRestoring()
+                && logStartOffset() <= offsets().highWatermark();
     }
 
     @Override

@@ -77,8 +77,7 @@ final class RetentionEnforcer {
             return;
         }
         List<SegmentSummary> segments = state.log().segments();
-        // A follower with a full disk accepts no entries, so the leader's decisions cannot reach it.
-        if (state.isServing() || !disk.space().followersAcceptRecords()) {
+        if (decidesRetention()) {
             // Read after the segments, so that no records are missed if segments were just replaced.
             List<SegmentSummary> stored = state.log()
                     .compacted()
@@ -93,6 +92,15 @@ final class RetentionEnforcer {
         }
         rollIfDue(segments.get(segments.size() - 1), check.nowMillis());
         deleteSegments();
+    }
+
+    private boolean decidesRetention() {
+        if (state.spec().tiering().isEmpty() && state.manifest() == null) {
+            // A follower with a full disk accepts no entries, so the leader's decisions cannot reach it.
+            return state.isServing() || !disk.space().followersAcceptRecords();
+        }
+        // While older records are only in the remote log, they must expire first. ReplicaTiering applies that rule.
+        return state.isServing() && state.logStartOffset() >= state.localStartOffset();
     }
 
     private static long offsetAfter(List<SegmentSummary> segments, long lastIndex) {
@@ -171,6 +179,7 @@ final class RetentionEnforcer {
     void onCommitted() {
         boolean isKnown = state.offsets().commitIndex() > 0 && producerState.hasAllCommitted();
         state.setLogStartOffsetKnown(isKnown);
+        state.advanceManifest(producerState.manifest());
         if (!isKnown || producerState.logStartOffset() <= committedOffset) {
             return;
         }

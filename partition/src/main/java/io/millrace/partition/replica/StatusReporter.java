@@ -11,12 +11,14 @@ import org.jspecify.annotations.Nullable;
 final class StatusReporter {
     private final ReplicaState state;
     private final WriteHandler writes;
+    private final ReplicaTiering tiering;
     private final PendingStatusRequests pending;
 
     /** The first damage that was found in the log, or null. */
     private @Nullable String corruption;
 
-    StatusReporter(ReplicaState state, WriteHandler writes, PendingStatusRequests pending) {
+    StatusReporter(ReplicaState state, WriteHandler writes, ReplicaTiering tiering, PendingStatusRequests pending) {
+        this.tiering = tiering;
         this.state = state;
         this.writes = writes;
         this.pending = pending;
@@ -47,7 +49,8 @@ final class StatusReporter {
                         state.lastStableOffset(),
                         state.openTransactions(),
                         corruption,
-                        writes.counters())));
+                        writes.counters(),
+                        tiering.status())));
     }
 
     /** Completes the requests that wait for the Raft member, which may never respond now. */

@@ -236,7 +236,8 @@ public final class ReplicaGroup implements AutoCloseable {
                                 minInSync,
                                 dedup,
                                 compaction,
-                                segments),
+                                segments,
+                                Optional.empty()),
                         () -> settings,
                         context,
                         observer.getRef())));

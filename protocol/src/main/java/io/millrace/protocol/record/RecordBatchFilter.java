@@ -2,11 +2,21 @@ package io.millrace.protocol.record;
 
 import io.millrace.protocol.Bytes;
 import java.io.ByteArrayOutputStream;
+import java.util.List;
 import java.util.function.Predicate;
 
 /** The removal of records from a stored batch, for log compaction, committed reads and filters. */
 public final class RecordBatchFilter {
     private RecordBatchFilter() {}
+
+    /** Returns a batch that covers offsets but has no records. Its timestamp is 0, so that searches by time skip it. */
+    public static RecordBatch gap(long baseOffset, int offsets, long term) {
+        RecordBatchBuilder builder = new RecordBatchBuilder(2 * RecordBatch.HEADER_SIZE);
+        builder.tryAppend(0, null, null, List.of());
+        byte[] bytes = builder.build().toByteArray();
+        RecordBatches.assignOffsets(bytes, 0, bytes.length, baseOffset, (int) Math.min(term, Integer.MAX_VALUE));
+        return endBefore(empty(RecordBatch.at(Bytes.wrap(bytes), 0)), baseOffset + offsets);
+    }
 
     /**
      * Returns a batch with the records that match, or the same batch if all of them do. The records keep their bytes.

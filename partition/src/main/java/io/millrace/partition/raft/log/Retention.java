@@ -41,10 +41,8 @@ public record Retention(long maxAgeMillis, long maxBytes) {
             boolean isActive = i == segments.size() - 1;
             bytesLeft -= segment.sizeBytes();
             boolean isDeletable = isActive
-                    ? hasRecords(segment) && isExpired(segment, nowMillis)
-                    : !hasRecords(segment)
-                            || isExpired(segment, nowMillis)
-                            || (maxBytes < UNLIMITED && bytesLeft >= maxBytes);
+                    ? hasRecords(segment) && isExpired(segment.maxTimestamp(), nowMillis)
+                    : !hasRecords(segment) || allowsDeleting(segment.maxTimestamp(), bytesLeft, nowMillis);
             if (!isDeletable || segment.lastIndex() > commitIndex) {
                 break;
             }
@@ -71,11 +69,16 @@ public record Retention(long maxAgeMillis, long maxBytes) {
         return lastDeletableIndex;
     }
 
+    /** Returns whether the oldest part of a log may be deleted, given its largest timestamp and the bytes after it. */
+    public boolean allowsDeleting(long maxTimestamp, long bytesLeft, long nowMillis) {
+        return isExpired(maxTimestamp, nowMillis) || (maxBytes < UNLIMITED && bytesLeft >= maxBytes);
+    }
+
     private static boolean hasRecords(SegmentSummary segment) {
         return segment.maxTimestamp() != OffsetReader.NO_TIMESTAMP;
     }
 
-    private boolean isExpired(SegmentSummary segment, long nowMillis) {
-        return maxAgeMillis < UNLIMITED && segment.maxTimestamp() < nowMillis - maxAgeMillis;
+    private boolean isExpired(long maxTimestamp, long nowMillis) {
+        return maxAgeMillis < UNLIMITED && maxTimestamp < nowMillis - maxAgeMillis;
     }
 }

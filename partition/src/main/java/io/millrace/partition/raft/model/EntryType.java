@@ -18,9 +18,11 @@ public enum EntryType {
      */
     DIGEST(5),
     /** The current time on the leader's clock, for use by the state machine. */
-    TIME(6);
+    TIME(6),
+    /** A new manifest of the partition's remote log. The state machine defines the payload. Needs feature level 2. */
+    MANIFEST(7);
 
-    private static final EntryType LATEST = TIME;
+    private static final EntryType LATEST = MANIFEST;
 
     private final byte code;
 
@@ -50,6 +52,7 @@ public enum EntryType {
             case 4 -> TRUNCATE_PREFIX;
             case 5 -> DIGEST;
             case 6 -> TIME;
+            case 7 -> MANIFEST;
             default -> throw new IllegalArgumentException("unknown entry type code " + code);
         };
     }

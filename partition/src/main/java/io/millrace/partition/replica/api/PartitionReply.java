@@ -147,4 +147,13 @@ public sealed interface PartitionReply {
 
     /** The request was not executed, because the replica stopped after a storage fault. */
     record ReplicaFailed(long requestId, String problem) implements PartitionReply {}
+
+    /**
+     * The records are only in the object store, and could not be read from it.
+     *
+     * @param damaged whether an object is missing or corrupt; otherwise a retry may succeed
+     */
+    @SerialName("partition.remote-read-failed")
+    record RemoteReadFailed(long requestId, boolean damaged, String problem)
+            implements PartitionReply, JacksonSerializable {}
 }

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.api;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.NodeId;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param openTransactions the number of transactions that have records below the high watermark and no marker there
  * @param proposed proposal counters since the replica started
  * @param peers the other members; only filled in on a leader
+ * @param remote null unless the topic is tiered
  */
 public record PartitionStatus(
         String topic,
@@ -47,7 +49,8 @@ public record PartitionStatus(
         long lastStableOffset,
         int openTransactions,
         ProposalCounters proposed,
-        List<Peer> peers) {
+        List<Peer> peers,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable RemoteStatus remote) {
     public PartitionStatus {
         peers = List.copyOf(peers);
     }
@@ -74,7 +77,8 @@ public record PartitionStatus(
                 0,
                 0,
                 ProposalCounters.NONE,
-                List.of());
+                List.of(),
+                null);
     }
 
     /** Returns the status of a member whose log does not hold records, such as a metadata replica. */
@@ -89,7 +93,8 @@ public record PartitionStatus(
                 0,
                 0,
                 corruption,
-                ProposalCounters.NONE);
+                ProposalCounters.NONE,
+                null);
     }
 
     public static PartitionStatus running(
@@ -101,7 +106,8 @@ public record PartitionStatus(
             long lastStableOffset,
             int openTransactions,
             @Nullable String corruption,
-            ProposalCounters proposed) {
+            ProposalCounters proposed,
+            @Nullable RemoteStatus remote) {
         List<Peer> peers = raft.peers().entrySet().stream()
                 .map(peer -> new Peer(
                         peer.getKey().value(),
@@ -133,7 +139,8 @@ public record PartitionStatus(
                 lastStableOffset,
                 openTransactions,
                 proposed,
-                peers);
+                peers,
+                remote);
     }
 
     /**

@@ -38,7 +38,8 @@ public final class ReplicaCompaction {
 
         long logStartOffset();
 
-        void advanceLogStartOffset(long offset);
+        /** Advances the log start offset to the first record that is stored locally or remotely. */
+        void skipRecordsThatAreNotStored();
 
         long commitIndex();
 
@@ -95,7 +96,7 @@ public final class ReplicaCompaction {
             replica.requestQuorumFlush();
         }
         // The files may come from a replica that advanced its log start offset on its own, because its disk was full.
-        replica.advanceLogStartOffset(log.firstStoredOffset());
+        replica.skipRecordsThatAreNotStored();
         long startOffset = replica.logStartOffset();
         if (work != null) {
             return;

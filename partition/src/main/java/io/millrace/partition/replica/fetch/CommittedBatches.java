@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /** The filter of a committed read. It removes the batches of open and aborted transactions, and keeps markers. Pure. */
 public final class CommittedBatches {
@@ -35,6 +36,10 @@ public final class CommittedBatches {
      * @param aborted the aborted transactions in the slice's range of offsets
      */
     public static LogSlice filter(LogSlice slice, long lastStableOffset, AbortedTransactions aborted) {
+        return filter(slice, lastStableOffset, batch -> isAborted(batch, aborted));
+    }
+
+    static LogSlice filter(LogSlice slice, long lastStableOffset, Predicate<RecordBatch> isAborted) {
         List<RecordBatch> all = slice.batches();
         List<RecordBatch> kept = new ArrayList<>(all.size());
         RecordBatch abortedTail = null;
@@ -42,7 +47,7 @@ public final class CommittedBatches {
             if (batch.nextOffset() > lastStableOffset) {
                 break;
             }
-            abortedTail = isAborted(batch, aborted) ? batch : null;
+            abortedTail = isAborted.test(batch) ? batch : null;
             if (abortedTail == null) {
                 kept.add(batch);
             }
@@ -67,13 +72,13 @@ public final class CommittedBatches {
      * Lists the aborted transactions that have batches in a slice, by offset. KafkaJS takes one entry for each record, so
      * each entry starts at a batch of the slice.
      */
-    static List<AbortedTransaction> listAborted(LogSlice slice, AbortedTransactions aborted) {
+    static List<AbortedTransaction> listAborted(LogSlice slice, Predicate<RecordBatch> isAborted) {
         List<AbortedTransaction> listed = new ArrayList<>();
         Set<Long> unfinished = new HashSet<>();
         for (RecordBatch batch : slice.batches()) {
             if (batch.isControl()) {
                 unfinished.remove(batch.producerId());
-            } else if (isAborted(batch, aborted) && unfinished.add(batch.producerId())) {
+            } else if (isAborted.test(batch) && unfinished.add(batch.producerId())) {
                 listed.add(new AbortedTransaction(batch.producerId(), batch.baseOffset()));
             }
         }

@@ -7,6 +7,7 @@ import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.producer.AbortedTransactions;
+import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.LogCorruption;
@@ -28,12 +29,20 @@ import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
+import io.millrace.partition.replica.remote.DamagedObjectException;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.protocol.record.RecordBatch;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,6 +83,15 @@ public final class ReadHandler {
         /** Returns the last stable offset, or a lower bound while {@link #transactions()} is empty. */
         long lastStableOffset();
 
+        /** Returns the offset below which records must be read from the remote log, or 0 if there is none. */
+        long localStartOffset();
+
+        /** Returns the latest committed manifest pointer, or null if there is no remote log. */
+        @Nullable ManifestPointer manifest();
+
+        /** Returns empty while this broker's metadata does not show that the topic is tiered. */
+        Optional<RemoteLog> remoteLog();
+
         /** Reports corruption that a read encountered. */
         void onCorruption(String problem);
 
@@ -88,6 +106,9 @@ public final class ReadHandler {
 
     private record CompactedRead(Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
 
+    /** The end of a request to the remote log. {@code continuation} runs on the actor. */
+    private record RemoteRead(Runnable continuation) implements Internal {}
+
     private record FetchSliced(Fetch fetch, Optional<FileSlice> slice) implements Internal {}
 
     private record FetchTimedOut(DelayedFetches.Key key) implements Internal {}
@@ -101,6 +122,7 @@ public final class ReadHandler {
             long highWatermark,
             long lastStableOffset,
             long compactedEnd,
+            long localStart,
             Optional<OffsetAndTimestamp> found,
             @Nullable Throwable failure)
             implements Internal {}
@@ -155,6 +177,8 @@ public final class ReadHandler {
             onFetchRead(read);
         } else if (event instanceof CompactedRead read) {
             onCompactedRead(read);
+        } else if (event instanceof RemoteRead read) {
+            read.continuation().run();
         } else if (event instanceof FetchSliced sliced) {
             onFetchSliced(sliced);
         } else if (event instanceof FetchTimedOut timedOut) {
@@ -298,7 +322,7 @@ public final class ReadHandler {
             reject(get); // the replica has just started and does not know the commit index yet
         } else if (get.timestampMillis().isEmpty()) {
             respond(get, offsets(get, replica.offsets().highWatermark(), replica.lastStableOffset(), Optional.empty()));
-        } else if (isNotStored(replica.logStartOffset())) {
+        } else if (isNotStored(firstLocalOffset())) {
             reject(get);
         } else if (searches >= SEARCHES_MAX) {
             respond(get, new PartitionReply.Overloaded(get.requestId(), 0));
@@ -308,11 +332,12 @@ public final class ReadHandler {
             long stable = replica.lastStableOffset();
             long end = get.mode().endOffset(highWatermark, stable);
             long compactedEnd = replica.log().compactedEndOffset();
+            long localStart = replica.localStartOffset();
             actor.pipeToSelf(
                     new TimestampSearch(
                                     replica.log(),
                                     get.timestampMillis().getAsLong(),
-                                    replica.logStartOffset(),
+                                    Math.max(replica.logStartOffset(), localStart),
                                     replica.offsets().commitIndex(),
                                     searchExecutor())
                             .start(highWatermark),
@@ -321,6 +346,7 @@ public final class ReadHandler {
                             highWatermark,
                             stable,
                             compactedEnd,
+                            localStart,
                             found == null ? Optional.empty() : found.filter(at -> at.offset() < end),
                             failure));
         }
@@ -334,18 +360,72 @@ public final class ReadHandler {
     private void onTimestampFound(TimestampFound search) {
         searches--;
         GetOffsets get = search.get();
-        if (search.compactedEnd() != replica.log().compactedEndOffset()) {
-            serve(get); // records moved to the compacted log during the search
+        if (search.compactedEnd() != replica.log().compactedEndOffset()
+                || search.localStart() != replica.localStartOffset()) {
+            serve(get); // records moved to the compacted or remote log during the search
         } else if (search.failure() != null) {
             respond(get, onReadFailure(get.requestId(), "timestamps", search.failure()));
-        } else if (search.found()
-                .filter(found -> found.offset() < replica.logStartOffset())
-                .isPresent()) {
+        } else if (replica.logStartOffset() < search.localStart()) {
+            long end = Math.min(
+                    search.localStart(), get.mode().endOffset(search.highWatermark(), search.lastStableOffset()));
+            readRemote(
+                    get,
+                    (log, manifest) -> log.findTimestamp(
+                            manifest, get.timestampMillis().getAsLong(), replica.logStartOffset(), end),
+                    older -> completeSearch(search, older.or(search::found)));
+        } else {
+            completeSearch(search, search.found());
+        }
+    }
+
+    private void completeSearch(TimestampFound search, Optional<OffsetAndTimestamp> found) {
+        GetOffsets get = search.get();
+        if (found.filter(at -> at.offset() < replica.logStartOffset()).isPresent()) {
             serve(get); // the record was deleted during the search
-        } else if (search.found().isEmpty() && !replica.isServing()) {
+        } else if (found.isEmpty() && !replica.isServing()) {
             reject(get); // the leader may have a matching record
         } else {
-            respond(get, offsets(get, search.highWatermark(), search.lastStableOffset(), search.found()));
+            respond(get, offsets(get, search.highWatermark(), search.lastStableOffset(), found));
+        }
+    }
+
+    private <T> void readRemote(
+            PartitionCommand read,
+            BiFunction<RemoteLog, ManifestPointer, CompletionStage<T>> request,
+            Consumer<T> onResult) {
+        ManifestPointer manifest = replica.manifest();
+        RemoteLog log = replica.remoteLog().orElse(null);
+        if (manifest == null || log == null) {
+            reject(read);
+            return;
+        }
+        actor.pipeToSelf(
+                request.apply(log, manifest),
+                (result, failure) -> new RemoteRead(
+                        failure == null
+                                ? () -> onResult.accept(result)
+                                : () -> onRemoteFailure(read, manifest, failure)));
+    }
+
+    private void onRemoteFailure(PartitionCommand read, ManifestPointer manifest, Throwable failure) {
+        boolean damaged = failure instanceof DamagedObjectException;
+        String problem = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+        if (!replica.isServing()) {
+            reject(read); // the leader may have a later manifest
+        } else if (damaged && !manifest.equals(replica.manifest())) {
+            serve(read); // the object may have become garbage during the read
+        } else if (read instanceof Fetch fetch) {
+            respond(fetch, new PartitionReply.RemoteReadFailed(fetch.requestId(), damaged, problem));
+        } else if (read instanceof GetOffsets get) {
+            respond(get, new PartitionReply.RemoteReadFailed(get.requestId(), damaged, problem));
+        }
+    }
+
+    private void onRemoteBatches(Fetch fetch, RemoteLog.Batches read) {
+        if (fetch.offset() < replica.logStartOffset()) {
+            serve(fetch); // the records were deleted during the read
+        } else {
+            respondWithout(fetch, read.slice(), fetch.mode().readCommitted() ? read.isAborted() : batch -> false);
         }
     }
 
@@ -372,8 +452,11 @@ public final class ReadHandler {
             respond(fetch, new PartitionReply.OffsetOutOfRange(fetch.requestId(), earliest, latest));
         } else if (fetch.offset() >= endOffset(fetch)) {
             delayOrRespond(fetch, LogSlice.EMPTY);
-        } else if (isNotStored(fetch.offset())) {
-            reject(fetch);
+        } else if (isNotStored(fetch.offset()) || fetch.offset() < replica.localStartOffset()) {
+            readRemote(
+                    fetch,
+                    (log, manifest) -> log.read(manifest, fetch.offset(), maxBytes(fetch)),
+                    read -> onRemoteBatches(fetch, read));
         } else if (fetch.offset() < replica.log().compactedEndOffset()) {
             readCompacted(fetch);
         } else if (fetch.zeroCopyBytesMax() > 0) {
@@ -412,7 +495,7 @@ public final class ReadHandler {
         Fetch fetch = read.fetch();
         if (read.failure() != null) {
             respond(fetch, onReadFailure(fetch.requestId(), "offset " + fetch.offset(), read.failure()));
-        } else if (fetch.offset() < replica.logStartOffset()) {
+        } else if (fetch.offset() < firstLocalOffset()) {
             serve(fetch); // the records were deleted during the read
         } else if (read.batches().isEmpty()) {
             reject(fetch); // after a restart, a follower's high watermark can be below the end of its compacted log
@@ -452,8 +535,7 @@ public final class ReadHandler {
                     fetch,
                     LogSlice.from(read.entries(), fetch.offset(), fetch.endOffset(), maxBytes(fetch)),
                     replica.log().compactedEndOffset());
-        } else if (fetch.offset()
-                < Math.max(replica.logStartOffset(), replica.log().compactedEndOffset())) {
+        } else if (fetch.offset() < Math.max(firstLocalOffset(), replica.log().compactedEndOffset())) {
             serve(fetch); // the records were deleted or compacted during the read
         } else {
             respond(fetch, onReadFailure(fetch.requestId(), "offset " + fetch.offset(), read.failure()));
@@ -492,7 +574,7 @@ public final class ReadHandler {
             delayOrRespond(fetch, batches);
         } else if (transactions == null) {
             reject(fetch);
-        } else if (fetch.offset() < Math.max(validFrom, replica.logStartOffset())) {
+        } else if (fetch.offset() < Math.max(validFrom, firstLocalOffset())) {
             serve(fetch); // the records were deleted or compacted during the read
         } else if (CommittedBatches.allows(batches, stable, transactions)) {
             delayOrRespond(fetch, batches);
@@ -500,11 +582,19 @@ public final class ReadHandler {
             readEntries(fetch);
         } else {
             AbortedTransactions aborted = transactions.aborted(fetch.offset(), batches.nextOffset());
-            LogSlice kept = CommittedBatches.filter(
-                    batches, stable, fetch.mode().kafkaClient() ? AbortedTransactions.NONE : aborted);
-            delayOrRespond(
-                    fetch, kept, fetch.mode().kafkaClient() ? CommittedBatches.listAborted(kept, aborted) : List.of());
+            respondWithout(fetch, batches, batch -> CommittedBatches.isAborted(batch, aborted));
         }
+    }
+
+    /** Removes the aborted batches, or lists them for a Kafka client. */
+    private void respondWithout(Fetch fetch, LogSlice batches, Predicate<RecordBatch> isAborted) {
+        boolean lists = fetch.mode().kafkaClient();
+        LogSlice kept = CommittedBatches.filter(batches, endOffset(fetch), batch -> !lists && isAborted.test(batch));
+        delayOrRespond(fetch, kept, lists ? CommittedBatches.listAborted(kept, isAborted) : List.of());
+    }
+
+    private long firstLocalOffset() {
+        return Math.max(replica.logStartOffset(), replica.localStartOffset());
     }
 
     private void delayOrRespond(Fetch fetch, LogSlice batches) {

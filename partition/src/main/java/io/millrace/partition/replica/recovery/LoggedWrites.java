@@ -2,6 +2,7 @@ package io.millrace.partition.replica.recovery;
 
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.LogTime;
+import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
 import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.partition.raft.model.Entry;
@@ -29,6 +30,9 @@ final class LoggedWrites {
                         entry.index(),
                         entry.term(),
                         Digest.fromBytes(entry.payload().toByteArray())));
+            } else if (entry.type() == EntryType.MANIFEST) {
+                found.add(new LogUpdate.ManifestUpdate(
+                        entry.index(), ManifestPointer.fromBytes(entry.payload().toByteArray())));
             } else if (entry.type() == EntryType.TIME) {
                 found.add(new LogUpdate.TimeUpdate(
                         entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));

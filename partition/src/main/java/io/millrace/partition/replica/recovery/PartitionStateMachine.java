@@ -1,6 +1,7 @@
 package io.millrace.partition.replica.recovery;
 
 import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.Payload;
@@ -8,6 +9,7 @@ import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The Raft state machine of a partition. Its state is the producer state and the log start offset. The records
@@ -17,6 +19,7 @@ public final class PartitionStateMachine implements StateMachine {
     private final Optional<DedupBounds> bounds;
     private final long logStartOffsetMin;
     private final boolean keepsAborts;
+    private @Nullable ManifestPointer manifestMin;
     private ProducerState state;
 
     /** Creates a state machine without content deduplication. */
@@ -46,6 +49,15 @@ public final class PartitionStateMachine implements StateMachine {
         this.state = new ProducerState(bounds);
     }
 
+    /**
+     * Makes the snapshot contain this committed pointer. Its entry usually follows the snapshot's position, but a
+     * replica that starts from the snapshot must know that the replaced records are in the remote log.
+     */
+    public PartitionStateMachine withManifest(@Nullable ManifestPointer pointer) {
+        manifestMin = pointer;
+        return this;
+    }
+
     @Override
     public void apply(Entry entry) {
         LoggedWrites.extract(List.of(entry)).forEach(state::onAppended);
@@ -54,6 +66,7 @@ public final class PartitionStateMachine implements StateMachine {
 
     @Override
     public Payload snapshot() {
+        state.advanceManifest(manifestMin);
         state.advanceLogStartOffset(logStartOffsetMin);
         if (!keepsAborts) {
             state.transactions().removeAbortedBefore(Long.MAX_VALUE);

@@ -4,6 +4,7 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.ProducerStateLoader;
 import io.millrace.partition.producer.TransactionIndex;
@@ -128,6 +129,11 @@ public final class ProducerStateManager {
     /** Returns the log start offset as of the committed entries that have been replayed. */
     public long logStartOffset() {
         return state().logStartOffset();
+    }
+
+    /** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
+    public @Nullable ManifestPointer manifest() {
+        return state().manifest();
     }
 
     /** Returns the transactions of the committed entries, or empty until {@link #hasAllCommitted()}. */

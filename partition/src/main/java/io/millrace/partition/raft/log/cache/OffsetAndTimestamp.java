@@ -48,7 +48,8 @@ public record OffsetAndTimestamp(long offset, long timestampMillis) {
         return Optional.empty();
     }
 
-    private static Optional<OffsetAndTimestamp> firstIn(RecordBatch batch, long timestampMillis, long fromOffset) {
+    /** Returns the first record in a batch with this timestamp or a later one, at or after the offset. */
+    public static Optional<OffsetAndTimestamp> firstIn(RecordBatch batch, long timestampMillis, long fromOffset) {
         if (batch.maxTimestampMillis() >= timestampMillis && batch.lastOffset() >= fromOffset) {
             for (RecordCursor records = batch.cursor(); records.next(); ) {
                 if (records.timestampMillis() >= timestampMillis && records.offset() >= fromOffset) {

@@ -1,0 +1,250 @@
+package io.millrace.partition.replica;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.eventstream.EventStream;
+import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.partition.producer.AbortedTransactions;
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.RemoteStatus;
+import io.millrace.partition.replica.fetch.CommittedBatches;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.remote.LocalBatches;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.TieringCheck;
+import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.protocol.record.RecordBatchFilter;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The part of a replica that maintains the remote log (decision 069). The leader runs the rounds that its
+ * {@link UploadScheduler} selects. Every replica deletes the local segments that a committed manifest covers.
+ */
+final class ReplicaTiering {
+    private static final int READ_BYTES = 1 << 20;
+    private static final RateLimitedLog FAILURES = new RateLimitedLog(LoggerFactory.getLogger(ReplicaTiering.class));
+
+    /** The end of a background step. {@code prepared} is present if a manifest is ready to be committed. */
+    record StepEnded(
+            UploadScheduler owner,
+            RemoteLog.@Nullable Prepared prepared,
+            UploadScheduler.Outcome onFailure,
+            @Nullable Throwable failure)
+            implements ReplicaMessage {}
+
+    private final ActorContext<ReplicaMessage> actor;
+    private final ReplicaState state;
+    private final ActorRef<RaftCommand> raft;
+    private final ReplicaContext context;
+    private long nowMillis;
+
+    // The state of a leader. A change of the role resets it.
+    private @Nullable UploadScheduler scheduler;
+    /** Present from the start of a round until its garbage is collected. */
+    private @Nullable CompletableFuture<?> round;
+
+    private RemoteLog.@Nullable Prepared proposed;
+    private @Nullable String problem;
+    private long proposedGapEndOffset;
+
+    ReplicaTiering(
+            ActorContext<ReplicaMessage> actor,
+            ReplicaState state,
+            ActorRef<RaftCommand> raft,
+            ReplicaContext context) {
+        this.actor = actor;
+        this.state = state;
+        this.raft = raft;
+        this.context = context;
+    }
+
+    /** Called at the start, and when the topic's settings have changed. */
+    void onConfigured() {
+        if (state.spec().tiering().isPresent()) {
+            actor.getSystem()
+                    .eventStream()
+                    .tell(new EventStream.Subscribe<>(
+                            TieringCheck.class, actor.getSelf().narrow()));
+        }
+        if (scheduler != null) {
+            scheduler.onTopicChanged();
+        }
+    }
+
+    void onCheck(TieringCheck check) {
+        nowMillis = check.nowMillis();
+        advance();
+    }
+
+    private void advance() {
+        TieringPolicy policy = state.spec().tiering().orElse(null);
+        if (policy == null
+                || state.isStopped()
+                || !state.isOpen()
+                || state.transactions().isEmpty()) {
+            return;
+        }
+        deleteUploadedSegments(policy);
+        if (state.isServing() || (state.isEstablishedLeader() && state.isRestoring())) {
+            if (scheduler == null) {
+                scheduler = new UploadScheduler(state.term(), state.lastStableOffset(), monotonicMillis());
+            }
+            UploadScheduler owner = scheduler;
+            if (state.isRestoring() && state.manifest() != null) {
+                skipRestoredOffsets();
+            } else if (round == null) {
+                owner.next(logState(), policy, state.spec().retention(), nowMillis, monotonicMillis())
+                        .ifPresent(next -> start(owner, next));
+            }
+            policy.log().report(status());
+        }
+    }
+
+    private void deleteUploadedSegments(TieringPolicy policy) {
+        ManifestPointer manifest = state.manifest();
+        ReplicaLog.StableFiles files = state.stableFiles().orElse(null);
+        if (manifest != null && files != null) {
+            boolean needsSpace = context.disk().space() != DiskSpace.NORMAL;
+            policy.lastDeletableIndex(files.log().segments(), files.stableIndex(), manifest, nowMillis, needsSpace)
+                    .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
+            state.transactions().ifPresent(index -> index.removeAbortedBefore(state.localStartOffset()));
+        }
+    }
+
+    /** Moves the end of the local log to the end of the restored records, with batches that have no records. */
+    private void skipRestoredOffsets() {
+        long next = Math.max(proposedGapEndOffset, state.offsets().logEndOffset());
+        while (next < state.restoredEndOffset()) {
+            int offsets = (int) Math.min(state.restoredEndOffset() - next, Integer.MAX_VALUE);
+            propose(
+                    EntryType.DATA,
+                    RecordBatchFilter.gap(next, offsets, state.term()).bytes().toByteArray());
+            next += offsets;
+        }
+        proposedGapEndOffset = next;
+    }
+
+    private void start(UploadScheduler owner, UploadRound next) {
+        ReplicaLog log = state.log();
+        long commitIndex = state.commitIndex();
+        AbortedTransactions aborted =
+                state.transactions().orElseThrow().aborted(logState().pendingOffset(), next.uploadEndOffset());
+        LocalBatches local = offset -> new RemoteLog.Batches(
+                read(log, offset, next.uploadEndOffset(), commitIndex)
+                        .toCompletableFuture()
+                        .join(),
+                batch -> CommittedBatches.isAborted(batch, aborted));
+        var started = state.remoteLog().orElseThrow().prepare(next, local);
+        round = started;
+        actor.pipeToSelf(
+                started,
+                (prepared, failure) -> new StepEnded(owner, prepared, UploadScheduler.Outcome.NOT_PREPARED, failure));
+    }
+
+    /** A topic that was compacted before it was tiered still has its compacted log. */
+    private static CompletionStage<LogSlice> read(ReplicaLog log, long offset, long endOffset, long commitIndex) {
+        return offset < log.compactedEndOffset()
+                ? log.readCompacted(offset, endOffset, READ_BYTES).thenApply(LogSlice::of)
+                : log.readFromOffset(offset, commitIndex, READ_BYTES)
+                        .thenApply(entries -> LogSlice.from(entries, offset, Integer.MAX_VALUE));
+    }
+
+    void onStepEnded(StepEnded step) {
+        Throwable failure = step.failure();
+        RemoteLog.Prepared prepared = step.prepared();
+        if (step.owner() != scheduler) {
+            return; // The leadership has ended. A later sweep deletes what the round has written.
+        } else if (prepared != null) {
+            // A majority fsyncs this entry, and with it the uploaded records, whatever the flush policy is.
+            proposed = prepared;
+            propose(EntryType.MANIFEST, prepared.pointer().toBytes());
+            return;
+        }
+        round = null;
+        problem = failure == null ? null : Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+        if (failure != null) {
+            LogCorruption.find(failure).ifPresent(state::onCorruption);
+            FAILURES.warn("{} cannot update its remote log and will retry: {}", state.id(), problem);
+        }
+        step.owner()
+                .onFinished(failure == null ? UploadScheduler.Outcome.COMPLETE : step.onFailure(), monotonicMillis());
+        advance();
+    }
+
+    /** Called when the commit index or the replay of the log has advanced. */
+    void onCommitted() {
+        UploadScheduler owner = scheduler;
+        RemoteLog.Prepared prepared = proposed;
+        if (owner != null && prepared != null && prepared.pointer().equals(state.manifest())) {
+            proposed = null;
+            actor.pipeToSelf(
+                    state.remoteLog().orElseThrow().collect(prepared),
+                    (done, failure) -> new StepEnded(owner, null, UploadScheduler.Outcome.NOT_COLLECTED, failure));
+        }
+        if (state.isRestoring()) {
+            advance();
+        }
+    }
+
+    /** Abandons the leader's work, because the role has changed or the replica has stopped. */
+    void abandon() {
+        if (round != null) {
+            round.cancel(false);
+        }
+        if (scheduler != null) {
+            state.remoteLog().ifPresent(log -> log.report(null));
+        }
+        scheduler = null;
+        round = null;
+        proposed = null;
+        problem = null;
+        proposedGapEndOffset = 0;
+    }
+
+    /** Returns null unless the topic is tiered. The log must be open. */
+    @Nullable RemoteStatus status() {
+        if (state.spec().tiering().isEmpty()) {
+            return null;
+        }
+        UploadScheduler.LogState log = logState();
+        ManifestPointer manifest = log.manifest();
+        return new RemoteStatus(
+                Math.max(state.localStartOffset(), log.logStartOffset()),
+                log.pendingOffset(),
+                manifest == null ? 0 : manifest.sizeBytes(),
+                log.pendingBytes(),
+                scheduler == null ? 0 : scheduler.updateLag(log, monotonicMillis()),
+                problem);
+    }
+
+    private UploadScheduler.LogState logState() {
+        return new UploadScheduler.LogState(
+                state.manifest(),
+                state.logStartOffset(),
+                state.lastStableOffset(),
+                state.log().segments());
+    }
+
+    private void propose(EntryType type, byte[] payload) {
+        raft.tell(new RaftCommand.Propose(state.term(), WriteHandler.NO_PROPOSAL, type, Payload.wrap(payload)));
+    }
+
+    private long monotonicMillis() {
+        return context.monotonicMillis().getAsLong();
+    }
+}

@@ -1,0 +1,13 @@
+package io.millrace.partition.replica.remote;
+
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import java.time.Duration;
+
+/**
+ * The periodic event on which tiered replicas upload and delete. Other replicas do not subscribe to it.
+ *
+ * @param nowMillis the cluster's time for retention, or 0 if it is unknown
+ */
+public record TieringCheck(long nowMillis) implements ReplicaMessage {
+    public static final Duration INTERVAL = Duration.ofSeconds(1);
+}
