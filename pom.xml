@@ -21,6 +21,8 @@
   <modules>
     <module>protocol</module>
     <module>partition</module>
+    <module>store</module>
+    <module>tiering</module>
     <module>controller</module>
     <module>node</module>
     <module>coordinator</module>
@@ -168,6 +170,16 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-partition</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-store</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-tiering</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -1,0 +1,153 @@
+package io.millrace.tiering;
+
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.replica.remote.DamagedObjectException;
+import io.millrace.partition.replica.remote.LocalBatches;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.store.ObjectStore;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * The writer of the remote logs in one store. All methods block. Thread-safe.
+ *
+ * <p>One rule makes deletion safe. A manifest refers only to objects of its own generation and to those of the
+ * committed manifest that it was derived from. <b>An object that is older than a committed manifest, and is not
+ * reachable from it, can therefore never become reachable.</b> This holds whichever broker deletes it, and however late.
+ */
+public final class Archiver {
+    /** The references in a page. A million objects need three levels of pages. */
+    public static final int PAGE_REFS = 64;
+
+    private final ObjectStore store;
+    private final RemoteReader reader;
+    private final int pageRefs;
+
+    public Archiver(ObjectStore store, RemoteReader reader, int pageRefs) {
+        this.store = store;
+        this.reader = reader;
+        this.pageRefs = pageRefs;
+    }
+
+    /** See {@link RemoteLog#prepare}. Reading the index and the manifest back shows that they are readable. */
+    public RemoteLog.Prepared prepare(RemotePartition partition, UploadRound round, LocalBatches local)
+            throws IOException {
+        String directory = partition.directory();
+        ManifestPointer base = round.base();
+        // Deleting all uploaded records must work even if their manifest is damaged.
+        boolean discardsAll = base != null && round.logStartOffset() >= base.endOffset();
+        RemoteManifest previous =
+                base == null ? initial(partition) : discardsAll ? empty(partition) : committed(partition, base);
+        ManifestEditor editor = new ManifestEditor(reader, previous);
+        editor.applyRetention(round);
+        if (base != null && editor.endOffset() < round.uploadEndOffset()) {
+            DataObjectWriter writer = new DataObjectWriter(editor.endOffset(), round.objectBytes());
+            writer.fill(local, round.uploadEndOffset());
+            ObjectRef object = writer.upload(store, directory, round.generation());
+            var unused = reader.index(object);
+            editor.append(object);
+            editor.spill(pageRefs, store, directory, round.generation());
+        }
+        String key = ObjectKeys.manifest(directory, round.generation());
+        byte[] bytes = JsonFormat.encode(editor.build(partition.topic()));
+        store.put(key, bytes, bytes.length);
+        RemoteManifest written = reader.manifest(key);
+        Optional<ObjectRef> first = written.objects().stream().findFirst();
+        ManifestPointer pointer = new ManifestPointer(
+                round.generation(),
+                written.startOffset(),
+                written.endOffset(),
+                base == null ? previous.endOffset() : base.restoredEndOffset(),
+                written.sizeBytes(),
+                first.map(ObjectRef::sizeBytes).orElse(0L),
+                first.map(ObjectRef::maxTimestampMillis).orElse(0L),
+                key);
+        List<String> garbage = Stream.concat(
+                        Stream.ofNullable(base).map(ManifestPointer::key), editor.garbage().stream())
+                .filter(unneeded -> unneeded.startsWith(directory))
+                .toList();
+        return new RemoteLog.Prepared(pointer, garbage, round.sweep() || editor.needsSweep() || discardsAll);
+    }
+
+    private static RemoteManifest empty(RemotePartition partition) {
+        return new RemoteManifest(partition.topic(), 0, 0, List.of());
+    }
+
+    private RemoteManifest initial(RemotePartition partition) throws IOException {
+        String source = partition.sourceDirectory().orElse(null);
+        if (source == null) {
+            return empty(partition);
+        }
+        Optional<RemoteManifest> found =
+                reader.latestManifest(ObjectKeys.partitionDirectory(source, partition.partition()));
+        if (found.isEmpty() && store.directories(source).isEmpty()) {
+            throw new IOException("cannot restore from " + store.urlOf(source)
+                    + ", which does not exist. Check that all brokers use the same store");
+        }
+        return found.orElseGet(() -> empty(partition));
+    }
+
+    /**
+     * Returns the manifest of a committed pointer. After a disaster recovery (decision 056), the pointer belongs to the
+     * old cluster, whose lost leader may have replaced that manifest. Its successor describes the same records.
+     */
+    public RemoteManifest committed(RemotePartition partition, ManifestPointer pointer) throws IOException {
+        try {
+            return reader.manifest(pointer.key());
+        } catch (DamagedObjectException e) {
+            if (pointer.key().startsWith(partition.directory())) {
+                throw e;
+            }
+            RemoteManifest successor = reader.latestManifest(ObjectKeys.directoryOfManifest(pointer.key()))
+                    .filter(found -> found.endOffset() >= pointer.endOffset())
+                    .orElseThrow(() -> e);
+            ManifestEditor editor = new ManifestEditor(reader, successor);
+            editor.endAt(pointer.endOffset());
+            return editor.build(partition.topic());
+        }
+    }
+
+    /** See {@link RemoteLog#collect}. */
+    public void collect(RemotePartition partition, RemoteLog.Prepared committed) throws IOException {
+        for (String key : committed.garbage()) {
+            store.delete(key);
+        }
+        if (committed.needsSweep()) {
+            RemoteManifest manifest = reader.manifest(committed.pointer().key());
+            store.forEachKey(partition.directory(), key -> {
+                ObjectKeys.Name name =
+                        ObjectKeys.parse(partition.directory(), key).orElse(null);
+                if (name != null
+                        && name.generation().compareTo(committed.pointer().generation()) < 0
+                        && !isReachable(manifest, key, name)) {
+                    store.delete(key);
+                }
+            });
+        }
+    }
+
+    private boolean isReachable(RemoteManifest manifest, String key, ObjectKeys.Name name) throws IOException {
+        return name.baseOffset().isPresent()
+                && reader.pathTo(manifest, name.baseOffset().getAsLong()).stream()
+                        .anyMatch(ref -> ref.key().equals(key));
+    }
+
+    /**
+     * Deletes the objects of a cluster's deleted topics.
+     *
+     * @param isDeleted must be false for a topic that is newer than the caller's metadata
+     */
+    public void collectDeletedTopics(String clusterId, Predicate<ObjectKeys.Topic> isDeleted) throws IOException {
+        for (String named : store.directories(clusterId + "/")) {
+            for (String directory : store.directories(named)) {
+                if (ObjectKeys.topicOf(directory).filter(isDeleted).isPresent()) {
+                    store.forEachKey(directory, store::delete);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,99 @@
+package io.millrace.tiering;
+
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatches;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.zip.CRC32C;
+
+/**
+ * An entry of a data object's index. A block is the unit of download and of checksums. It holds unchanged record
+ * batches, followed by one bit for each, which is set if the batch belongs to an aborted transaction.
+ *
+ * @param endOffset the offset after the last batch
+ */
+record Block(long endOffset, long maxTimestampMillis, int position, int batchBytes, int flagBytes, int checksum) {
+    static final int ENTRY_BYTES = 32;
+
+    /** The limit on the batches of a block, unless it has only one. It equals the usual size of a fetch. */
+    static final int BATCH_BYTES = 1 << 20;
+
+    int sizeBytes() {
+        return batchBytes + flagBytes;
+    }
+
+    void writeTo(ByteBuffer to) {
+        to.putLong(endOffset)
+                .putLong(maxTimestampMillis)
+                .putInt(position)
+                .putInt(batchBytes)
+                .putInt(flagBytes)
+                .putInt(checksum);
+    }
+
+    /** @throws IllegalArgumentException if the bytes are not the index of this object */
+    static List<Block> parseIndex(byte[] bytes, ObjectRef object) {
+        List<Block> blocks = new ArrayList<>();
+        long position = 0;
+        long offset = object.baseOffset();
+        for (ByteBuffer from = ByteBuffer.wrap(bytes); from.remaining() >= ENTRY_BYTES; ) {
+            Block block = new Block(
+                    from.getLong(), from.getLong(), from.getInt(), from.getInt(), from.getInt(), from.getInt());
+            if (block.position != position
+                    || block.endOffset <= offset
+                    || block.batchBytes <= 0
+                    || block.sizeBytes() < block.batchBytes) {
+                throw new IllegalArgumentException("invalid index entry " + blocks.size());
+            }
+            blocks.add(block);
+            position += block.sizeBytes();
+            offset = block.endOffset;
+        }
+        if (offset != object.endOffset() || position != object.sizeBytes() - bytes.length) {
+            throw new IllegalArgumentException("the index does not cover the object");
+        }
+        return blocks;
+    }
+
+    /** Returns the batches of this block's bytes from an offset on: at least one, and then up to a size. */
+    RemoteLog.Batches slice(byte[] bytes, long offset, int maxBytes) {
+        BitSet flags = BitSet.valueOf(ByteBuffer.wrap(bytes, batchBytes, flagBytes));
+        Set<Long> aborted = new HashSet<>();
+        int from = 0;
+        int size = 0;
+        int number = 0;
+        for (RecordBatch batch : RecordBatches.iterate(Bytes.wrap(bytes, 0, batchBytes))) {
+            boolean isAborted = flags.get(number++);
+            if (batch.nextOffset() <= offset) {
+                from += batch.sizeInBytes();
+                continue;
+            }
+            if (size > 0 && batch.sizeInBytes() > maxBytes - size) {
+                break;
+            }
+            size += batch.sizeInBytes();
+            if (isAborted) {
+                aborted.add(batch.baseOffset());
+            }
+        }
+        // A response is charged only for its own size, so a small one must not keep the whole block in memory.
+        Payload view = Payload.wrap(bytes, from, size);
+        return new RemoteLog.Batches(
+                LogSlice.of(size < batchBytes / 2 ? Payload.wrap(view.toByteArray()) : view),
+                batch -> aborted.contains(batch.baseOffset()));
+    }
+
+    static int checksum(byte[] bytes, int from, int length) {
+        CRC32C crc = new CRC32C();
+        crc.update(bytes, from, length);
+        return (int) crc.getValue();
+    }
+}

@@ -1,0 +1,76 @@
+package io.millrace.tiering;
+
+import io.millrace.partition.producer.Generation;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** The layout of a store: {@code CLUSTER/TOPIC/ID-UUID/PARTITION/KIND/NAME}. A directory ends with a slash. */
+public final class ObjectKeys {
+    static final String MANIFESTS = "manifests/";
+    static final String PAGES = "pages/";
+    static final String DATA = "data/";
+
+    private static final Pattern NAME =
+            Pattern.compile("(?:manifests|pages|data)/(?:(\\d{19})-\\d{19}-)?(\\d{1,18})-(\\d{1,18})");
+    private static final Pattern TOPIC = Pattern.compile("[^/]+/([^/]+)/(\\d{1,18})-[0-9a-f-]{36}/");
+
+    /** What a key says about its object. A manifest has no base offset. */
+    record Name(Generation generation, OptionalLong baseOffset) {}
+
+    /** The topic of a directory. The id is unique within its cluster. */
+    public record Topic(String name, long id) {}
+
+    private ObjectKeys() {}
+
+    public static String topicDirectory(String clusterId, String topic, long topicId, UUID uuid) {
+        return clusterId + "/" + topic + "/" + topicId + "-" + uuid + "/";
+    }
+
+    /** Returns empty unless the argument has the form of a {@link #topicDirectory}. */
+    public static Optional<Topic> topicOf(String directory) {
+        Matcher matcher = TOPIC.matcher(directory);
+        return matcher.matches()
+                ? Optional.of(new Topic(matcher.group(1), Long.parseLong(matcher.group(2))))
+                : Optional.empty();
+    }
+
+    public static String partitionDirectory(String topicDirectory, int partition) {
+        return topicDirectory + partition + "/";
+    }
+
+    static String directoryOfManifest(String key) {
+        return key.substring(0, key.lastIndexOf(MANIFESTS));
+    }
+
+    static String manifest(String directory, Generation generation) {
+        return directory + MANIFESTS + generation.term() + "-" + generation.sequence();
+    }
+
+    static String range(String directory, String kind, long baseOffset, long endOffset, Generation generation) {
+        return String.format(
+                Locale.ROOT,
+                "%s%s%019d-%019d-%d-%d",
+                directory,
+                kind,
+                baseOffset,
+                endOffset,
+                generation.term(),
+                generation.sequence());
+    }
+
+    /** Parses a key in a partition's directory. Returns empty if Millrace does not write such keys. */
+    static Optional<Name> parse(String directory, String key) {
+        Matcher matcher = NAME.matcher(key.substring(directory.length()));
+        if (!matcher.matches()) {
+            return Optional.empty();
+        }
+        String base = matcher.group(1);
+        return Optional.of(new Name(
+                new Generation(Long.parseLong(matcher.group(2)), Long.parseLong(matcher.group(3))),
+                base == null ? OptionalLong.empty() : OptionalLong.of(Long.parseUnsignedLong(base))));
+    }
+}

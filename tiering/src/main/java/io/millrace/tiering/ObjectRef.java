@@ -1,0 +1,52 @@
+package io.millrace.tiering;
+
+import java.util.Collection;
+import java.util.List;
+
+/**
+ * A reference to a range of a remote log: a data object at level 0, or a page of references one level lower.
+ *
+ * @param endOffset exclusive
+ * @param sizeBytes the size of all data objects in the range
+ * @param indexBytes the size of the index at the end of a data object, or the size of a page
+ * @param checksum the CRC32C of those bytes
+ */
+public record ObjectRef(
+        String key,
+        int level,
+        long baseOffset,
+        long endOffset,
+        long maxTimestampMillis,
+        long sizeBytes,
+        int indexBytes,
+        int checksum) {
+    public ObjectRef {
+        if (level < 0
+                || baseOffset < 0
+                || endOffset <= baseOffset
+                || indexBytes < 1
+                || indexBytes > JsonFormat.BYTES_MAX
+                || (level == 0 && sizeBytes <= indexBytes)) {
+            throw new IllegalArgumentException("invalid reference to " + key);
+        }
+    }
+
+    /** Throws IllegalArgumentException unless the references cover a range without gaps, overlaps or a surplus. */
+    static void checkCover(List<ObjectRef> refs, long startOffset, long endOffset) {
+        long next =
+                refs.isEmpty() ? startOffset : Math.min(startOffset, refs.get(0).baseOffset());
+        for (ObjectRef ref : refs) {
+            if (ref.baseOffset != next || ref.endOffset <= startOffset) {
+                throw new IllegalArgumentException(ref.key + " does not continue the log at offset " + next);
+            }
+            next = ref.endOffset;
+        }
+        if (next != endOffset) {
+            throw new IllegalArgumentException("the objects end at offset " + next + " instead of " + endOffset);
+        }
+    }
+
+    static long sizeOf(Collection<ObjectRef> refs) {
+        return refs.stream().mapToLong(ObjectRef::sizeBytes).sum();
+    }
+}

@@ -1,0 +1,185 @@
+package io.millrace.tiering;
+
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.RemoteStatus;
+import io.millrace.partition.replica.remote.LocalBatches;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.store.ObjectStore;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The tiered storage of one broker: its threads, its cache, and what it reports. Uploads and reads have separate
+ * threads, and none of them serves a local read or write. Thread-safe.
+ */
+public final class TieredStorage implements Closeable {
+    private static final int PREFETCH_THREADS = 8;
+    private static final int LEADER_EPOCH_POSITION = 12;
+
+    /**
+     * @param cacheBytes the memory for downloaded blocks, indexes and manifests
+     * @param uploadThreads the number of concurrent uploads, each of which needs about 17 MiB
+     */
+    public record Settings(long cacheBytes, int uploadThreads, Duration readTimeout) {}
+
+    private final ObjectStore store;
+    private final RemoteReader reader;
+    private final Archiver archiver;
+    private final ReadAhead readAhead;
+    private final ReadPool reads;
+    /** Each leader has at most one task here, which bounds the queue and lets all partitions take turns. */
+    private final ThreadPoolExecutor uploads;
+    /** A sweep can take minutes, so it must not occupy an upload thread. */
+    private final ThreadPoolExecutor deletions;
+
+    private final ThreadPoolExecutor prefetches = pool("prefetch", PREFETCH_THREADS, 4 * PREFETCH_THREADS);
+    private final ScheduledThreadPoolExecutor timer =
+            new ScheduledThreadPoolExecutor(1, threads("timer"), new ThreadPoolExecutor.DiscardPolicy());
+    private final Map<ReplicaId, RemoteStatus> leaders = new ConcurrentHashMap<>();
+
+    /** Takes ownership of the store. No thread starts before it is needed. */
+    public TieredStorage(ObjectStore store, Settings settings) {
+        this.store = store;
+        this.reader = new RemoteReader(store, settings.cacheBytes());
+        this.archiver = new Archiver(store, reader, Archiver.PAGE_REFS);
+        this.readAhead = new ReadAhead(reader, prefetches, settings.cacheBytes());
+        this.reads = new ReadPool(store.urlOf(""), settings.readTimeout(), timer);
+        this.uploads = pool("upload", settings.uploadThreads(), Integer.MAX_VALUE);
+        this.deletions = pool("delete", 2 * settings.uploadThreads(), Integer.MAX_VALUE);
+        timer.setRemoveOnCancelPolicy(true);
+    }
+
+    private static ThreadPoolExecutor pool(String name, int size, int queuedMax) {
+        var pool = new ThreadPoolExecutor(
+                size,
+                size,
+                30,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(queuedMax),
+                threads(name),
+                new ThreadPoolExecutor.DiscardPolicy());
+        pool.allowCoreThreadTimeOut(true);
+        return pool;
+    }
+
+    private static ThreadFactory threads(String name) {
+        return new DefaultThreadFactory("millrace-remote-" + name, true);
+    }
+
+    /** Returns the remote log of a local replica. Equal arguments give equal results. */
+    public RemoteLog logOf(ReplicaId replica, RemotePartition partition) {
+        return new PartitionLog(this, replica, partition);
+    }
+
+    /** Returns the status of the tiered partitions that this broker leads, which is at most one check old. */
+    public Map<ReplicaId, RemoteStatus> leaders() {
+        return Collections.unmodifiableMap(leaders);
+    }
+
+    /** See {@link Archiver#collectDeletedTopics}. The caller must wait for the result before it calls this again. */
+    public CompletionStage<?> collectDeletedTopics(String clusterId, Predicate<ObjectKeys.Topic> isDeleted) {
+        return submit(deletions, () -> {
+            archiver.collectDeletedTopics(clusterId, isDeleted);
+            return true;
+        });
+    }
+
+    private static <T> CompletableFuture<T> submit(Executor executor, Callable<T> task) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        executor.execute(() -> {
+            try {
+                if (!result.isCancelled()) {
+                    result.complete(task.call());
+                }
+            } catch (Exception | OutOfMemoryError e) {
+                result.completeExceptionally(e);
+            }
+        });
+        return result;
+    }
+
+    @Override
+    public void close() throws IOException {
+        List.of(uploads, deletions, prefetches, timer).forEach(ThreadPoolExecutor::shutdownNow);
+        store.close();
+    }
+
+    private record PartitionLog(TieredStorage storage, ReplicaId replica, RemotePartition partition)
+            implements RemoteLog {
+        @Override
+        public CompletionStage<Batches> read(ManifestPointer pointer, long offset, int maxBytes) {
+            return storage.reads.submit(replica.topic(), () -> {
+                RemoteManifest manifest = storage.archiver.committed(partition, pointer);
+                Batches batches = storage.reader.read(manifest, offset, maxBytes);
+                storage.readAhead.onRead(
+                        partition.directory(), manifest, offset, batches.slice().nextOffset());
+                return offset < pointer.restoredEndOffset() ? withoutLeaderEpochs(batches) : batches;
+            });
+        }
+
+        /**
+         * A Kafka consumer ignores metadata with a lower leader epoch than a record that it has read (KIP-320), so it
+         * must not see the terms of another cluster. A batch's checksum does not cover this field.
+         */
+        private static Batches withoutLeaderEpochs(Batches batches) {
+            byte[] copy = batches.slice().chunks().get(0).toByteArray();
+            LogSlice slice = LogSlice.of(Payload.wrap(copy));
+            slice.batches().forEach(batch -> ByteBuffer.wrap(copy).putInt(batch.position() + LEADER_EPOCH_POSITION, 0));
+            return new Batches(slice, batches.isAborted());
+        }
+
+        @Override
+        public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(
+                ManifestPointer pointer, long timestampMillis, long fromOffset, long toOffset) {
+            return storage.reads.submit(
+                    replica.topic(),
+                    () -> storage.reader.findTimestamp(
+                            storage.archiver.committed(partition, pointer).objects(),
+                            timestampMillis,
+                            fromOffset,
+                            toOffset));
+        }
+
+        @Override
+        public CompletableFuture<Prepared> prepare(UploadRound round, LocalBatches local) {
+            return submit(storage.uploads, () -> storage.archiver.prepare(partition, round, local));
+        }
+
+        @Override
+        public CompletionStage<?> collect(Prepared committed) {
+            return submit(storage.deletions, () -> {
+                storage.archiver.collect(partition, committed);
+                return true;
+            });
+        }
+
+        @Override
+        public void report(@Nullable RemoteStatus status) {
+            storage.leaders.compute(replica, (id, before) -> status);
+        }
+    }
+}
