@@ -1,4 +1,5 @@
 package io.millrace.broker;
+import io.millrace.partition.replica.remote.TieringCheck;
 
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
@@ -79,7 +80,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     /** Timer messages, which are also the keys of their timers. */
     private enum Tick implements Command {
         APPLY_RETENTION,
-        FREQUENT_CHECK
+        FREQUENT_CHECK,
+        TIERING_CHECK
     }
 
     private final ProcessResources resources;
@@ -121,6 +123,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 system, settings.brokerId(), node.metadata, node.leaders, node.replicas, NodeWiring::monotonicMillis);
         timers.startTimerWithFixedDelay(Tick.APPLY_RETENTION, settings.cleanupInterval());
         timers.startTimerWithFixedDelay(Tick.FREQUENT_CHECK, FrequentCheck.INTERVAL);
+        timers.startTimerWithFixedDelay(Tick.TIERING_CHECK, TieringCheck.INTERVAL);
         if (resources.dataDirectory.isRegistered()) {
             node.startReplicaManager();
         }
@@ -186,6 +189,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .onMessageEquals(Event.REJOIN, () -> shutDown(new Broker.Rejoin()))
                 .onMessage(MetadataChanged.class, this::onMetadataChanged)
                 .onMessage(RegistrationEnded.class, this::onRegistrationEnded)
+                .onMessageEquals(Tick.TIERING_CHECK, this::onTieringCheck)
                 .onMessage(Tick.class, this::onApplyRetention)
                 .onMessage(DiskFull.class, full -> shutDown(new Broker.OutOfSpace(full.problem())))
                 .build();
@@ -333,6 +337,18 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         } else {
             events.tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));
             events.tell(new EventStream.Publish<>(check));
+        }
+        return this;
+    }
+
+    private Behavior<Command> onTieringCheck() {
+        if (node.metadata.caughtUp() && clusterFound) {
+            ClusterMetadata metadata = node.metadata.current();
+            node.tiering.maintain(metadata, node.liveness.current().ids(), NodeWiring.monotonicMillis());
+            if (node.tiering.hasTieredTopics()) {
+                long nowMillis = node.clocks.retentionMillis(metadata.brokers().size());
+                getContext().getSystem().eventStream().tell(new EventStream.Publish<>(new TieringCheck(nowMillis)));
+            }
         }
         return this;
     }

@@ -1,4 +1,5 @@
 package io.millrace.broker;
+import io.millrace.node.replicas.BrokerTiering;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -93,6 +94,7 @@ final class NodeWiring {
     final ClusterClock clocks = new ClusterClock(System::currentTimeMillis, NodeWiring::monotonicMillis);
     final CacheBudget caches;
     final CompactionScheduler compaction;
+    final BrokerTiering tiering;
     final LocalReplicaHost replicas;
     final ActorRef<LeaderDirectory.Command> leaderDirectory;
     final PartitionGateway gateway;
@@ -117,6 +119,7 @@ final class NodeWiring {
         this.settings = resources.settings;
         this.metadata = resources.metadata;
         this.liveness = resources.liveness;
+        this.tiering = resources.tiering;
         this.liveSettings = new LiveSettings(settings, () -> metadata.current().brokerSettings());
         this.topics = new TopicLookup(metadata::current, resources.readiness);
 
@@ -138,6 +141,7 @@ final class NodeWiring {
                 liveness,
                 startLeaderObserver(),
                 resources.listeners.peers(),
+                tiering,
                 this::replicaContext);
 
         this.gateway = startGateway();

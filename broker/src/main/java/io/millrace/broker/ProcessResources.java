@@ -1,4 +1,5 @@
 package io.millrace.broker;
+import io.millrace.node.replicas.BrokerTiering;
 
 import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
@@ -36,6 +37,7 @@ final class ProcessResources implements AutoCloseable {
     final BrokerMetrics metrics;
     final AuditLog audit;
     final RedoLog redoLog;
+    final BrokerTiering tiering;
     final EarlyProbes earlyProbes = new EarlyProbes();
     final Readiness readiness = new Readiness();
     final ManagementBackend management = new ManagementBackend();
@@ -53,6 +55,11 @@ final class ProcessResources implements AutoCloseable {
         closers.push(dataDirectory::close);
         try {
             PortCheck.check(settings);
+            this.tiering = new BrokerTiering(settings, this::clusterId);
+            closers.push(tiering::close);
+            if (dataDirectory.clusterId().isEmpty()) { // A member of a cluster must also start during an outage.
+                tiering.requireWorkingStore();
+            }
             NativeLibraries.load(dataDirectory.nativeLibraries());
             this.metrics = new BrokerMetrics(settings.metricsTopicsMax());
             closers.push(metrics::close);

@@ -1,4 +1,6 @@
 package io.millrace.controller;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.TieringRules;
 
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
@@ -144,7 +146,7 @@ final class ControllerDecisions {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
         try {
-            TopicSettings unused = TopicSettings.of(request.settings());
+            tieringRules(metadata).checkCreate(request.settings());
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
@@ -176,6 +178,11 @@ final class ControllerDecisions {
                 assignment.isEmpty() ? place(metadata, live, weights.get(), partitions, replicationFactor) : assignment,
                 new TreeMap<>(request.settings()),
                 request.allowance().owner()));
+    }
+
+    private TieringRules tieringRules(ClusterMetadata metadata) {
+        return new TieringRules(
+                metadata.featureLevel(), configuration.hasRemoteStorage(), configuration.topicSettingDefaults());
     }
 
     private static Optional<ControllerReply> validateReplicationFactor(
@@ -233,6 +240,7 @@ final class ControllerDecisions {
         try {
             settings = TopicSettings.altered(
                     topic.settings(), request.edits().addTo(request.settings(), topic.settings()), request.reset());
+            tieringRules(metadata).checkAlter(topic, settings);
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
@@ -327,6 +335,10 @@ final class ControllerDecisions {
         }
         if (registered.equals(Optional.of(broker))) {
             return new Respond(new ControllerReply.BrokerRegistered(clusterId, metadata.appliedIndex()));
+        }
+        int level = Math.min(broker.featureLevels().max(), FeatureRange.SUPPORTED.max());
+        if (metadata.brokers().isEmpty() && level > metadata.featureLevel()) {
+            return new Submit(new MetadataCommand.BootstrapFeatureLevel(metadata.controllerEpoch(), level, broker));
         }
         return new Submit(new MetadataCommand.RegisterBroker(
                 metadata.controllerEpoch(),

@@ -1,4 +1,5 @@
 package io.millrace.controller;
+import io.millrace.controller.setting.Setting;
 
 import io.millrace.controller.config.BrokerConfiguration;
 import io.millrace.controller.config.ControllerSettings;
@@ -86,6 +87,16 @@ public final class Samples {
      */
     public static BrokerConfiguration configuration(Supplier<ControllerSettings> settings) {
         return new BrokerConfiguration() {
+            @Override
+            public boolean hasRemoteStorage() {
+                return true;
+            }
+
+            @Override
+            public Map<Setting<?>, Long> topicSettingDefaults() {
+                return Map.of();
+            }
+
             @Override
             public ControllerSettings controller() {
                 return settings.get();

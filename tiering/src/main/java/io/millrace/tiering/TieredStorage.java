@@ -56,6 +56,7 @@ public final class TieredStorage implements Closeable {
     /** A sweep can take minutes, so it must not occupy an upload thread. */
     private final ThreadPoolExecutor deletions;
 
+    private final ThreadPoolExecutor background = pool("background", 4, Integer.MAX_VALUE);
     private final ThreadPoolExecutor prefetches = pool("prefetch", PREFETCH_THREADS, 4 * PREFETCH_THREADS);
     private final ScheduledThreadPoolExecutor timer =
             new ScheduledThreadPoolExecutor(1, threads("timer"), new ThreadPoolExecutor.DiscardPolicy());
@@ -108,6 +109,11 @@ public final class TieredStorage implements Closeable {
         });
     }
 
+    /** Runs a task that blocks on the store. The caller must bound the number of its tasks. */
+    public <T> CompletableFuture<T> inBackground(Callable<T> task) {
+        return submit(background, task);
+    }
+
     private static <T> CompletableFuture<T> submit(Executor executor, Callable<T> task) {
         CompletableFuture<T> result = new CompletableFuture<>();
         executor.execute(() -> {
@@ -124,7 +130,7 @@ public final class TieredStorage implements Closeable {
 
     @Override
     public void close() throws IOException {
-        List.of(uploads, deletions, prefetches, timer).forEach(ThreadPoolExecutor::shutdownNow);
+        List.of(uploads, deletions, background, prefetches, timer).forEach(ThreadPoolExecutor::shutdownNow);
         store.close();
     }
 

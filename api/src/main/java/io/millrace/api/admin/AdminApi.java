@@ -1,4 +1,5 @@
 package io.millrace.api.admin;
+import io.millrace.controller.metadata.TieringRules;
 
 import io.millrace.api.metadata.MetadataConversions;
 import io.millrace.api.metadata.TopicLookup;
@@ -95,6 +96,7 @@ public final class AdminApi {
             CreateTopicRequest request, boolean dryRun, RequestContext context) {
         Resource topic = Resource.topic(request.getName());
         access.require(context, Operation.CREATE, topic);
+        refuseRestoreSource(request.getSettingsMap());
         return dryRun
                 ? create(request, true, context)
                 : access.audited(
@@ -133,6 +135,15 @@ public final class AdminApi {
                                 timeout))
                 .thenApply(topic ->
                         CreateTopicResponse.newBuilder().setTopic(topic).build());
+    }
+
+    /** The setting gives access to any data in the object store. The controller refuses changes to it. */
+    private static void refuseRestoreSource(Map<String, String> requested) {
+        String name = TopicSettingValue.RESTORE_SOURCE;
+        if (requested.containsKey(name)) {
+            throw new ApiError.InvalidRequest("settings", name + " is set only by 'millrace topic restore'. Omit it")
+                    .asException();
+        }
     }
 
     private int partitionCount(CreateTopicRequest request) {
@@ -217,6 +228,7 @@ public final class AdminApi {
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
+        int featureLevel = topics.uncheckedMetadata().featureLevel();
         checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);
         return awaitLeaders(
@@ -227,7 +239,10 @@ public final class AdminApi {
                         controllerClient.alter(
                                 request.getName(),
                                 request.getSettingsMap(),
-                                request.getResetSettingsList(),
+                                // Kafka's AlterConfigs resets every name, and the controller may run an older release.
+                                request.getResetSettingsList().stream()
+                                        .filter(name -> !TieringRules.isTooNew(name, featureLevel))
+                                        .toList(),
                                 edits,
                                 request.getPartitions(),
                                 assignment(request.getAssignmentList()),

@@ -22,6 +22,9 @@ public record TopicSettingValue(
     /** The names of all topic settings. */
     public static final Set<String> NAMES = TopicSetting.CATALOG.names();
 
+    /** The name of the only setting that no request can set or reset. */
+    public static final String RESTORE_SOURCE = TopicSetting.REMOTE_RESTORE_SOURCE.name();
+
     public String name() {
         return definition.name();
     }

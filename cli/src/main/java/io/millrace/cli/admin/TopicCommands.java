@@ -78,6 +78,12 @@ public final class TopicCommands implements Runnable {
             deduplication.window.ms          off*      Skip a record whose key and value
                                                        were written within this time
             deduplication.window.records     off*      The same, within this many records
+            remote.storage.enable            false     Upload records to the object store
+            local.retention.ms               total     Local age limit of uploaded records
+            local.retention.bytes            total     Local size limit per replica
+            remote.upload.interval.ms        300000    Longest wait for an upload
+            remote.log.copy.disable          false     Pause uploads
+            remote.restore.source                      Set only by 'topic restore'
             * The broker configuration can change this default for new topics.
             Kafka's other settings are accepted only if they are harmless to ignore.""";
 

@@ -1,4 +1,5 @@
 package io.millrace.controller.config;
+import io.millrace.controller.setting.Setting;
 
 import io.millrace.controller.metadata.DynamicSettings;
 import java.util.Map;
@@ -21,4 +22,10 @@ public interface BrokerConfiguration {
      * @param settings all of a broker's overrides, as returned by {@link DynamicSettings#of}
      */
     Optional<String> validate(Map<String, String> settings);
+
+    /** Returns whether an object store is configured. */
+    boolean hasRemoteStorage();
+
+    /** Returns the defaults of the topic settings that follow the broker's configuration. */
+    Map<Setting<?>, Long> topicSettingDefaults();
 }

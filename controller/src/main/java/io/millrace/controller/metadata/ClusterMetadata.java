@@ -185,6 +185,9 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.RegisterBroker register) {
             return advanced.register(register);
         }
+        if (command instanceof MetadataCommand.BootstrapFeatureLevel bootstrap) {
+            return advanced.bootstrap(bootstrap);
+        }
         if (command instanceof MetadataCommand.CreateTopic create) {
             return advanced.createTopic(create);
         }
@@ -296,6 +299,15 @@ public record ClusterMetadata(
         NavigableMap<Integer, BrokerRegistration> after = new TreeMap<>(brokers);
         after.put(broker.brokerId(), broker);
         return new Applied(withBrokers(after, draining), new MetadataResult.BrokerRegistered(ours));
+    }
+
+    /** If a broker has registered since the decision, this is an ordinary registration. */
+    private Applied bootstrap(MetadataCommand.BootstrapFeatureLevel command) {
+        int level = brokers.isEmpty() ? Math.max(featureLevel, command.level()) : featureLevel;
+        var registration =
+                new MetadataCommand.RegisterBroker(command.epoch(), clusterId, Optional.empty(), command.broker());
+        Applied applied = with(next -> next.featureLevel = level).register(registration);
+        return applied.result() instanceof MetadataResult.BrokerRegistered ? applied : reject(applied.result());
     }
 
     private Applied createTopic(MetadataCommand.CreateTopic command) {

@@ -10,8 +10,11 @@ public record FeatureRange(int min, int max) {
     /** The level before the first metadata entry. Replay depends on it, so it must never change. */
     public static final int INITIAL_LEVEL = 1;
 
+    /** The level that adds tiered storage (decision 069). */
+    public static final int TIERED_STORAGE = 2;
+
     /** The levels that this build supports. */
-    public static final FeatureRange SUPPORTED = new FeatureRange(1, 1);
+    public static final FeatureRange SUPPORTED = new FeatureRange(1, TIERED_STORAGE);
 
     public boolean contains(int level) {
         return min <= level && level <= max;

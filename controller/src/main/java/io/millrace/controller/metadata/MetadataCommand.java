@@ -36,6 +36,12 @@ public sealed interface MetadataCommand {
             implements MetadataCommand {}
 
     /**
+     * Registers the first broker of a new cluster, and sets the feature level. A broker that supports only level 1
+     * cannot decode this command, so it stops instead of continuing at another level than its peers.
+     */
+    record BootstrapFeatureLevel(long epoch, int level, BrokerRegistration broker) implements MetadataCommand {}
+
+    /**
      * Creates a topic.
      *
      * @param uuid a random id chosen by the controller

@@ -157,6 +157,39 @@ public final class TopicSetting {
             null,
             "The maximum number of records in the deduplication window.");
 
+    public static final Setting<Boolean> REMOTE_STORAGE_ENABLE = define(
+            "remote.storage.enable",
+            null,
+            BOOLEAN,
+            "false",
+            "Whether records are uploaded to the brokers' object store. It cannot be turned off again.");
+    public static final Setting<Long> LOCAL_RETENTION_MS = define(
+            "local.retention.ms",
+            "log.local.retention.ms",
+            longs(-2, Long.MAX_VALUE),
+            "-2",
+            "How long each replica keeps uploaded records. -2 selects retention.ms, and -1 is no limit.");
+    public static final Setting<Long> LOCAL_RETENTION_BYTES = define(
+            "local.retention.bytes",
+            "log.local.retention.bytes",
+            longs(-2, Long.MAX_VALUE),
+            "-2",
+            "The size above which a replica deletes uploaded records. -2 selects retention.bytes, and -1 is no limit.");
+    public static final Setting<Boolean> REMOTE_LOG_COPY_DISABLE =
+            define("remote.log.copy.disable", null, BOOLEAN, "false", "Whether uploads are paused.");
+    public static final Setting<Long> REMOTE_UPLOAD_INTERVAL_MS = define(
+            "remote.upload.interval.ms",
+            null,
+            longs(0, 604_800_000),
+            "300000",
+            "The longest time that a record waits for its upload to start.");
+    public static final Setting<String> REMOTE_RESTORE_SOURCE = define(
+            "remote.restore.source",
+            null,
+            TEXT,
+            null,
+            "The directory in the object store from which the topic was restored. Only a restore sets it.");
+
     // Kafka's settings that are stored and described, but have no effect.
     public static final Setting<Long> FLUSH_MESSAGES = noEffect(
             "flush.messages",
@@ -178,26 +211,7 @@ public final class TopicSetting {
                 BOOLEAN,
                 "false",
                 "Raft elects only a replica that has all committed records.");
-        noEffect(
-                "remote.storage.enable",
-                null,
-                BOOLEAN.map(SettingType.Kind.BOOLEAN, TopicSetting::refuseTieredStorage),
-                "false",
-                "only false is accepted.");
-        noEffect("remote.log.copy.disable", null, BOOLEAN, "false", "there is no tiered storage.");
-        noEffect("remote.log.delete.on.disable", null, BOOLEAN, "false", "there is no tiered storage.");
-        noEffect(
-                "local.retention.ms",
-                "log.local.retention.ms",
-                longs(-2, Long.MAX_VALUE),
-                "-2",
-                "there is no tiered storage.");
-        noEffect(
-                "local.retention.bytes",
-                "log.local.retention.bytes",
-                longs(-2, Long.MAX_VALUE),
-                "-2",
-                "there is no tiered storage.");
+        noEffect("remote.log.delete.on.disable", null, BOOLEAN, "false", "tiering cannot be turned off.");
         noEffect("segment.jitter.ms", null, longs(0, Long.MAX_VALUE), "0", "segments are rolled without jitter.");
         noEffect(
                 "segment.index.bytes",
@@ -263,12 +277,7 @@ public final class TopicSetting {
         return setting;
     }
 
-    private static boolean refuseTieredStorage(boolean enabled) {
-        if (enabled) {
-            throw new IllegalArgumentException("cannot be true: tiered storage is not supported");
-        }
-        return false;
-    }
+    
 
     private static CompressionTypes codecs(String text) {
         try {

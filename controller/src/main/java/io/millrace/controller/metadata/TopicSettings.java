@@ -1,4 +1,7 @@
 package io.millrace.controller.metadata;
+import static io.millrace.controller.metadata.TopicSetting.REMOTE_RESTORE_SOURCE;
+import static io.millrace.controller.metadata.TopicSetting.REMOTE_LOG_COPY_DISABLE;
+import static io.millrace.controller.metadata.TopicSetting.REMOTE_STORAGE_ENABLE;
 
 import static io.millrace.controller.metadata.TopicSetting.CLEANUP_POLICY;
 import static io.millrace.controller.metadata.TopicSetting.COMPRESSION_THRESHOLD_BYTES;
@@ -175,6 +178,10 @@ public final class TopicSettings {
             throw new IllegalArgumentException("deduplication.window.records cannot be set while"
                     + " deduplication.window.ms is off. Remove one of the two settings");
         }
+        if (isCompacted() && isTiered()) {
+            throw new IllegalArgumentException("remote.storage.enable=true cannot be combined with cleanup.policy"
+                    + " compact, because uploaded records are never compacted. Use cleanup.policy delete");
+        }
         if (isCompacted() && deduplication().isPresent()) {
             throw new IllegalArgumentException("cleanup.policy compact cannot be combined with content deduplication,"
                     + " which would skip a write that restores a key's earlier value."
@@ -225,6 +232,27 @@ public final class TopicSettings {
 
     public double minCleanableDirtyRatio() {
         return values.get(MIN_CLEANABLE_DIRTY_RATIO);
+    }
+
+    // Tiered storage
+
+    public boolean isTiered() {
+        return values.get(REMOTE_STORAGE_ENABLE);
+    }
+
+    public boolean isUploadPaused() {
+        return values.get(REMOTE_LOG_COPY_DISABLE);
+    }
+
+    /** Returns the value of local.retention.ms or local.retention.bytes, given the limit of the whole log. */
+    public long localLimit(Setting<Long> setting, long total) {
+        long value = number(setting);
+        return value == -2 ? total : value == -1 ? NO_LIMIT : value;
+    }
+
+    /** Returns the key of the topic directory from which this topic was restored, if it was. */
+    public Optional<String> restoreSource() {
+        return Optional.ofNullable(written.get(REMOTE_RESTORE_SOURCE.name()));
     }
 
     // Writes
@@ -308,7 +336,7 @@ public final class TopicSettings {
         return values.get(setting).longValue();
     }
 
-    private OptionalLong override(Setting<? extends Number> setting) {
+    OptionalLong override(Setting<? extends Number> setting) {
         return values.isSet(setting) ? OptionalLong.of(number(setting)) : OptionalLong.empty();
     }
 
@@ -335,6 +363,7 @@ public final class TopicSettings {
 
     /**
      * Describes every setting that has a value. {@link #of} accepts the result, because some tools write it back.
+     * They also copy it to other topics, so it omits remote.restore.source.
      *
      * @param brokerDefaults the values of the settings whose default is in the broker's configuration
      */
@@ -349,7 +378,7 @@ public final class TopicSettings {
             } else if (value == null && setting.defaultValue() != null && !setting.equals(FLUSH_INTERVAL_MS)) {
                 value = values.text(setting);
             }
-            if (value != null) {
+            if (value != null && !setting.equals(REMOTE_RESTORE_SOURCE)) {
                 all.add(new Description(setting, kafkaForm(setting, value), written.containsKey(setting.name())));
             }
         }

@@ -46,6 +46,7 @@ public final class MetadataCodec {
     private static final Map<String, Class<? extends MetadataCommand>> TYPES = Map.ofEntries(
             Map.entry("claim-controller", MetadataCommand.ClaimController.class),
             Map.entry("register-broker", MetadataCommand.RegisterBroker.class),
+            Map.entry("bootstrap-feature-level", MetadataCommand.BootstrapFeatureLevel.class),
             Map.entry("create-topic", MetadataCommand.CreateTopic.class),
             Map.entry("alter-topic", MetadataCommand.AlterTopic.class),
             Map.entry("delete-topic", MetadataCommand.DeleteTopic.class),
@@ -193,7 +194,7 @@ public final class MetadataCodec {
         }
         if (type == MetadataCommand.CreateTopic.class || type == MetadataCommand.AlterTopic.class) {
             addAbsentOwner(envelope);
-        } else if (type == MetadataCommand.RegisterBroker.class) {
+        } else if (type == MetadataCommand.RegisterBroker.class || type == MetadataCommand.BootstrapFeatureLevel.class) {
             addAbsentListeners(envelope.path("broker"));
         }
         return JSON.treeToValue(envelope, type);

@@ -202,7 +202,7 @@ class TopicSettingsTest {
                 "cleanup.policy=compact deduplication.window.ms=5 | cannot be combined with content deduplication",
                 "min.compaction.lag.ms=6 max.compaction.lag.ms=5  | exceeds max.compaction.lag.ms of 5",
                 "min.cleanable.dirty.ratio=NaN    | a number from 0 to 1, not NaN",
-                "remote.storage.enable=true       | remote.storage.enable cannot be true: tiered storage",
+                "remote.storage.enable=yes        | remote.storage.enable must be true or false",
                 "flush.policy=os flush.messages=1 | flush.messages cannot be honoured with flush.policy os",
                 "compression.types=lz4 compression.type=uncompressed | compression.types allows only lz4",
                 "retention.bytes=1G               | not 1G",

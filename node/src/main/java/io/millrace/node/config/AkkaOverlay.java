@@ -47,6 +47,7 @@ final class AkkaOverlay {
                 s.scrubBytesPerSecond(),
                 s.scrubInterval(),
                 s.compaction(),
+                s.remoteStorage(),
                 s.logFile(),
                 s.logFormat(),
                 s.cluster(),

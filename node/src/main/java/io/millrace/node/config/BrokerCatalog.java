@@ -155,6 +155,10 @@ public final class BrokerCatalog {
             define("cleanup-interval", STATIC, durations(ofSeconds(1), ofDays(1))),
             define("compaction.key-table-size", STATIC, bytes(1 << 10, 1 << 30)),
             define("compaction.throttle", STATIC, bytes(1 << 10, 1L << 40)),
+            define("remote-storage.url", STATIC, TEXT),
+            define("remote-storage.cache-size", STATIC, bytes(0, 1L << 40)),
+            define("remote-storage.upload-threads", STATIC, ints(0, 256)),
+            define("remote-storage.read-timeout", STATIC, durations(ofMillis(100), ofMinutes(5))),
             define("groups.offsets-retention", STATIC, durations(ofMinutes(1), ofDays(3650))),
             define("groups.consumer.session-timeout", STATIC, durations(ofSeconds(1), ofMinutes(30))),
             define("groups.consumer.heartbeat-interval", STATIC, DURATION), // At most half the session timeout.

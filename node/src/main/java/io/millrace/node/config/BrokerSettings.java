@@ -55,6 +55,7 @@ public record BrokerSettings(
         long scrubBytesPerSecond,
         Duration scrubInterval,
         CompactionScheduler.Settings compaction,
+        RemoteStorage remoteStorage,
         Optional<Path> logFile,
         LogFormat logFormat,
         Cluster cluster,
@@ -149,6 +150,9 @@ public record BrokerSettings(
      * @param orphanCheckInterval how often the broker looks for transactions that no coordinator knows
      */
     public record Transactions(Duration maxTimeout, Duration idExpiration, Duration orphanCheckInterval) {}
+
+    /** The settings under {@code millrace.remote-storage}. The URL is empty if there is no store. */
+    public record RemoteStorage(Optional<String> url, long cacheBytes, int uploadThreads, Duration readTimeout) {}
 
     /** The settings under {@code millrace.scheduler}. */
     public record Scheduling(int pendingMax, Duration cleanupInterval) {}

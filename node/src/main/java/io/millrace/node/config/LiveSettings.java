@@ -181,4 +181,14 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
             return Optional.of(String.join("; ", e.problems()));
         }
     }
+
+    @Override
+    public boolean hasRemoteStorage() {
+        return startupSettings.remoteStorage().url().isPresent();
+    }
+
+    @Override
+    public Map<Setting<?>, Long> topicSettingDefaults() {
+        return get().topicSettingDefaults();
+    }
 }

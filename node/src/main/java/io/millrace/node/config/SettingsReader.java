@@ -77,6 +77,7 @@ final class SettingsReader {
                 config.duration("scrub-interval"),
                 new CompactionScheduler.Settings(
                         config.bytes("compaction.key-table-size"), config.bytes("compaction.throttle")),
+                remoteStorage(),
                 config.path("log-file"),
                 config.string("log-format").equals("json")
                         ? BrokerSettings.LogFormat.JSON
@@ -123,6 +124,22 @@ final class SettingsReader {
                 ConfigFactory.empty());
         network.checkPortsDiffer(settings.listenAddresses());
         return settings;
+    }
+
+    private BrokerSettings.RemoteStorage remoteStorage() {
+        String url = config.string("remote-storage.url");
+        config.check(
+                url.startsWith("file:///") || !url.contains("@"),
+                "remote-storage.url",
+                "must not contain credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead");
+        long heapBytes = Runtime.getRuntime().maxMemory();
+        long cacheBytes = config.bytes("remote-storage.cache-size");
+        int threads = config.integer("remote-storage.upload-threads");
+        return new BrokerSettings.RemoteStorage(
+                Optional.of(url).filter(text -> !text.isEmpty()),
+                cacheBytes > 0 ? cacheBytes : heapBytes / 8,
+                threads > 0 ? threads : (int) Math.max(2, Math.min(8, heapBytes / (256L * MIB))),
+                config.duration("remote-storage.read-timeout"));
     }
 
     private BrokerSettings.TraceExport tracing() {

@@ -70,6 +70,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private final BrokerLiveness liveness;
     private final ActorRef<LeaderObserved> observer;
     private final PeerConnections peers;
+    private final BrokerTiering tiering;
     private final PeerMessaging messaging;
     private final ActorRef<ReplicaMessage> metadataReplica;
     private final ReplicaSharding sharding;
@@ -87,6 +88,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
             BrokerLiveness liveness,
             ActorRef<LeaderObserved> observer,
             PeerConnections peers,
+            BrokerTiering tiering,
             Function<PeerRouter, ReplicaContext> contextFor) {
         this.settings = live.get();
         this.live = live;
@@ -95,6 +97,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         this.liveness = liveness;
         this.observer = observer;
         this.peers = peers;
+        this.tiering = tiering;
         this.messaging = PeerMessaging.of(parent.getSystem());
         ReplicaContext context = contextFor.apply(this);
         this.metadataReplica = parent.spawn(metadataHost(context), "metadata");
@@ -239,7 +242,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),
                 compaction(topicSettings),
                 new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)),
-                Optional.empty());
+                tiering.policyOf(id, topic, topicSettings, retention(topicSettings)));
     }
 
     private Retention retention(TopicSettings topic) {

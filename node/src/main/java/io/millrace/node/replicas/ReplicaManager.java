@@ -1,4 +1,5 @@
 package io.millrace.node.replicas;
+import io.millrace.controller.metadata.TieringRules;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -223,7 +224,9 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     }
 
     private void applyTopic(TopicMetadata topic, Optional<TopicMetadata> before) {
-        boolean isAltered = before.filter(known -> !known.settings().equals(topic.settings()))
+        // The manifests of a tiered topic contain its partition count.
+        boolean isAltered = before.filter(known -> !known.settings().equals(topic.settings())
+                        || (known.partitionCount() != topic.partitionCount() && TieringRules.isTiered(topic)))
                 .isPresent();
         for (int partition = 0; partition < topic.partitionCount(); partition++) {
             ReplicaId replica = replicaOf(topic, partition);

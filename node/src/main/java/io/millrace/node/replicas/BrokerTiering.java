@@ -1,0 +1,255 @@
+package io.millrace.node.replicas;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
+import io.millrace.tiering.TieredStorage;
+import io.millrace.tiering.RemotePartition;
+import io.millrace.tiering.RemoteManifest;
+import io.millrace.tiering.ObjectKeys;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.partition.replica.api.RemoteStatus;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.node.storage.StartupException;
+import io.millrace.node.config.InvalidSettingsException;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.controller.metadata.TieringRules;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.setting.TextType;
+import io.millrace.controller.setting.Setting;
+import io.millrace.store.ObjectStores;
+import java.util.stream.Collectors;
+import java.util.function.Supplier;
+import java.util.function.LongPredicate;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CompletableFuture;
+import java.util.TreeMap;
+import java.util.Set;
+import java.util.OptionalInt;
+import java.util.Optional;
+import java.util.Objects;
+import java.util.Map;
+import java.util.List;
+import java.io.IOException;
+import java.io.Closeable;
+
+/**
+ * The connection between the metadata and a broker's {@link TieredStorage}, which is created on first use. It builds
+ * the replicas' policies, checks the store, and deletes the objects of deleted topics. Thread-safe, except for
+ * {@link #maintain}.
+ */
+public final class BrokerTiering implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(BrokerTiering.class);
+    private static final RateLimitedLog FAILURES = new RateLimitedLog(LOG);
+    private static final long RETRY_MILLIS = 5_000;
+    private static final long CHECK_INTERVAL_MILLIS = 60_000;
+    private static final long COLLECTION_INTERVAL_MILLIS = 3_600_000;
+
+    /** A periodic background task, of which one run is in flight at most. The result false requests a retry. */
+    private static final class Task {
+        CompletableFuture<Boolean> run = CompletableFuture.completedFuture(true);
+        long endedMillis;
+        boolean isRequested = true;
+
+        void startIfDue(long nowMillis, long intervalMillis, Supplier<CompletionStage<Boolean>> start) {
+            if (!run.isDone()) {
+                endedMillis = nowMillis;
+            } else if (isRequested || nowMillis - endedMillis >= (run.join() ? intervalMillis : RETRY_MILLIS)) {
+                isRequested = false;
+                endedMillis = nowMillis;
+                run = start.get().toCompletableFuture().exceptionally(failure -> {
+                    FAILURES.warn("Maintenance of the object store failed and will be retried: {}", failure.toString());
+                    return false;
+                });
+            }
+        }
+    }
+
+    private final BrokerSettings settings;
+    private final Supplier<String> clusterId;
+    private final BrokerStore store;
+    private final StoreCheck check;
+    private volatile @Nullable TieredStorage storage;
+    private volatile Set<Long> tieredTopicIds = Set.of();
+
+    // Confined to the caller of maintain.
+    private final Task checking = new Task();
+    private final Task collecting = new Task();
+    private long appliedIndex;
+    private long lastDeletionMillis = Long.MIN_VALUE;
+
+    /**
+     * Does no I/O.
+     *
+     * @throws InvalidSettingsException if the store's URL is invalid
+     */
+    public BrokerTiering(BrokerSettings settings, Supplier<String> clusterId) {
+        this.settings = settings;
+        this.clusterId = clusterId;
+        Optional<String> url = settings.remoteStorage().url();
+        try {
+            this.store = new BrokerStore(url.isPresent() ? ObjectStores.open(url.get()) : null);
+        } catch (IllegalArgumentException e) {
+            throw new InvalidSettingsException(List.of("millrace.remote-storage.url: " + e.getMessage()));
+        }
+        this.check = new StoreCheck(store, settings.brokerId());
+    }
+
+    private boolean hasStore() {
+        return settings.remoteStorage().url().isPresent();
+    }
+
+    /**
+     * Checks the store, if there is one, and blocks meanwhile.
+     *
+     * @throws StartupException if it does not work
+     */
+    public void requireWorkingStore() {
+        try {
+            if (hasStore()) {
+                store.initialize();
+            }
+        } catch (IOException e) {
+            throw new StartupException("cannot use millrace.remote-storage.url: " + e.getMessage());
+        }
+    }
+
+    private synchronized TieredStorage storage() {
+        TieredStorage current = storage;
+        if (current == null) {
+            BrokerSettings.RemoteStorage remote = settings.remoteStorage();
+            current = new TieredStorage(
+                    store,
+                    new TieredStorage.Settings(remote.cacheBytes(), remote.uploadThreads(), remote.readTimeout()));
+            storage = current;
+        }
+        return current;
+    }
+
+    /** @param total the topic's effective retention */
+    Optional<TieringPolicy> policyOf(ReplicaId id, TopicMetadata topic, TopicSettings parsed, Retention total) {
+        if (!parsed.isTiered()) {
+            return Optional.empty();
+        }
+        Retention local = new Retention(
+                Math.max(1, parsed.localLimit(TopicSetting.LOCAL_RETENTION_MS, total.maxAgeMillis())),
+                parsed.localLimit(TopicSetting.LOCAL_RETENTION_BYTES, total.maxBytes()));
+        Optional<String> source = parsed.restoreSource().filter(any -> topic.createdAt(id.partition()) == topic.id());
+        var partition = new RemotePartition(directoryOf(topic), id.partition(), describe(topic, local, total), source);
+        return Optional.of(new TieringPolicy(
+                storage().logOf(id, partition),
+                local,
+                parsed.number(TopicSetting.REMOTE_UPLOAD_INTERVAL_MS),
+                parsed.segmentBytes().orElse(settings.log().segmentBytes()),
+                parsed.isUploadPaused(),
+                source.isPresent()));
+    }
+
+    /** Includes the effective retention, so that the defaults of a restoring cluster do not expire the history. */
+    private static RemoteManifest.Topic describe(TopicMetadata topic, Retention local, Retention total) {
+        TreeMap<String, String> all = new TreeMap<>(topic.settings());
+        all.putIfAbsent(TopicSetting.RETENTION_MS.name(), TextType.LIMIT.format(total.maxAgeMillis()));
+        all.putIfAbsent(TopicSetting.RETENTION_BYTES.name(), TextType.LIMIT.format(total.maxBytes()));
+        // A default may have fallen below a local limit, which a restore would refuse.
+        if (local.maxAgeMillis() > total.maxAgeMillis()) {
+            all.remove(TopicSetting.LOCAL_RETENTION_MS.name());
+        }
+        if (local.maxBytes() > total.maxBytes()) {
+            all.remove(TopicSetting.LOCAL_RETENTION_BYTES.name());
+        }
+        all.keySet().retainAll(TopicSetting.CATALOG.namesExcept(Setting.Scope.NO_EFFECT));
+        return new RemoteManifest.Topic(topic.name(), topic.partitionCount(), all);
+    }
+
+    private String directoryOf(TopicMetadata topic) {
+        return ObjectKeys.topicDirectory(clusterId.get(), topic.name(), topic.id(), topic.uuid());
+    }
+
+    /** Starts the background work that is due. One actor calls this every second, with metadata that has caught up. */
+    public void maintain(ClusterMetadata metadata, Set<Integer> liveBrokers, long monotonicMillis) {
+        if (metadata.appliedIndex() != appliedIndex) {
+            appliedIndex = metadata.appliedIndex();
+            Set<Long> ids = metadata.topics().values().stream()
+                    .filter(TieringRules::isTiered)
+                    .map(TopicMetadata::id)
+                    .collect(Collectors.toSet());
+            if (!ids.containsAll(tieredTopicIds)) {
+                collecting.isRequested = true;
+                lastDeletionMillis = monotonicMillis;
+            }
+            checking.isRequested |= ids.isEmpty() != tieredTopicIds.isEmpty();
+            tieredTopicIds = ids;
+        }
+        if (!hasStore()) {
+            return;
+        }
+        
+        checking.startIfDue(
+                monotonicMillis,
+                CHECK_INTERVAL_MILLIS,
+                () -> storage().inBackground(() -> check.run(clusterId.get(), liveBrokers, hasTieredTopics())));
+        if (metadata.controllerId().equals(OptionalInt.of(settings.brokerId()))) {
+            // An upload that was in flight can complete after the first collection.
+            boolean repeats = collecting.endedMillis < lastDeletionMillis + 3 * RETRY_MILLIS;
+            collecting.startIfDue(monotonicMillis, repeats ? RETRY_MILLIS : COLLECTION_INTERVAL_MILLIS, () -> {
+                LongPredicate isDeleted = metadata.deletedTopicIds();
+                return storage()
+                        .collectDeletedTopics(clusterId.get(), topic -> isDeleted.test(topic.id()))
+                        .thenApply(done -> true);
+            });
+        }
+    }
+
+    /** Returns whether the cluster had a tiered topic at the last call of {@link #maintain}. */
+    public boolean hasTieredTopics() {
+        return !tieredTopicIds.isEmpty();
+    }
+
+    /** Returns the status of the tiered partitions that this broker leads. */
+    public Map<ReplicaId, RemoteStatus> leaders() {
+        TieredStorage current = storage;
+        return current == null ? Map.of() : current.leaders();
+    }
+
+    /** Returns why this broker cannot use the store, according to a check that runs at least every minute. */
+    public Optional<String> storeProblem() {
+        return !hasStore() && hasTieredTopics() ? Optional.of(BrokerStore.NOT_CONFIGURED) : check.problem();
+    }
+
+    /** Returns the URL of a topic's directory, or empty if the topic is not tiered or this broker has no store. */
+    public Optional<String> urlOf(TopicMetadata topic) {
+        return hasStore() && TieringRules.isTiered(topic)
+                ? Optional.of(store.urlOf(directoryOf(topic)))
+                : Optional.empty();
+    }
+
+    /** Returns the number of requests to the store. A listing counts once, and retries do not count. */
+    public long requests() {
+        return store.requests.sum();
+    }
+
+    public long failures() {
+        return store.failures.sum();
+    }
+
+    public long uploadedBytes() {
+        return store.uploadedBytes.sum();
+    }
+
+    public long downloadedBytes() {
+        return store.downloadedBytes.sum();
+    }
+
+    @Override
+    public void close() {
+        try {
+            Objects.<Closeable>requireNonNullElse(storage, store).close();
+        } catch (IOException e) {
+            LOG.warn("Cannot close the object store: {}", e.getMessage());
+        }
+    }
+}

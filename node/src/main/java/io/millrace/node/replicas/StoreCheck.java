@@ -1,0 +1,78 @@
+package io.millrace.node.replicas;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
+import io.millrace.store.ObjectStores;
+
+import java.util.TreeSet;
+import java.util.Set;
+import java.util.Optional;
+import java.util.List;
+import java.io.IOException;
+
+/**
+ * The check that a broker's object store works, and that the other brokers use the same one. For that, each broker
+ * keeps an empty marker object in the store. One check may run at a time.
+ */
+final class StoreCheck {
+    static final String DIRECTORY = "checks/";
+
+    private static final Logger LOG = LoggerFactory.getLogger(StoreCheck.class);
+
+    private final BrokerStore store;
+    private final int brokerId;
+    private Set<Integer> missingBefore = Set.of();
+    private volatile Optional<String> problem = Optional.empty();
+
+    StoreCheck(BrokerStore store, int brokerId) {
+        this.store = store;
+        this.brokerId = brokerId;
+    }
+
+    /** Returns what the last check has found. Thread-safe. */
+    Optional<String> problem() {
+        return problem;
+    }
+
+    /**
+     * Runs the check, which blocks. Returns false if it should be repeated soon.
+     *
+     * @param isInUse whether a topic is tiered. Until then, the operator may be adding the store to one broker after
+     *     another. Afterwards, a missing directory is not created again, because it may only be unmounted.
+     */
+    boolean run(String clusterId, Set<Integer> brokers, boolean isInUse) {
+        Optional<String> found;
+        try {
+            if (isInUse) {
+                ObjectStores.check(store, DIRECTORY);
+            } else {
+                store.initialize();
+            }
+            found = checkMarkers(DIRECTORY + clusterId + "/", isInUse ? brokers : Set.of());
+        } catch (IOException e) {
+            found = Optional.of(String.valueOf(e.getMessage()));
+        }
+        if (found.isPresent() && problem.isEmpty()) {
+            LOG.warn("The check of the object store failed, and will be repeated: {}", found.get());
+        } else if (found.isEmpty() && problem.isPresent()) {
+            LOG.info("The object store {} works again", store.urlOf(""));
+        }
+        problem = found;
+        return found.isEmpty() && missingBefore.isEmpty();
+    }
+
+    /** A new broker may not have written its marker yet, so a marker must be missing twice in a row. */
+    private Optional<String> checkMarkers(String directory, Set<Integer> brokers) throws IOException {
+        Set<Integer> missing = new TreeSet<>(brokers);
+        missing.add(brokerId);
+        store.forEachKey(directory, key -> missing.removeIf(id -> key.equals(directory + id)));
+        if (missing.remove(brokerId)) {
+            store.put(directory + brokerId, new byte[0], 0);
+        }
+        List<Integer> confirmed = missing.stream().filter(missingBefore::contains).toList();
+        missingBefore = missing;
+        return confirmed.isEmpty()
+                ? Optional.empty()
+                : Optional.of("brokers " + confirmed + " have not written to " + store.urlOf("")
+                        + ". All brokers need the same millrace.remote-storage.url, and a directory must be shared");
+    }
+}
