@@ -60,6 +60,7 @@
     <micrometer.version>1.17.2</micrometer.version>
     <prometheus.version>1.7.0</prometheus.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
+    <aws.version>2.59.7</aws.version>
     <picocli.version>4.7.7</picocli.version>
     <leveldbjni.version>1.18.2</leveldbjni.version>
     <lz4.version>1.14.1</lz4.version>

@@ -64,6 +64,9 @@ final class LogLevels {
             throw new ApiError.InvalidRequest("level", "the ROOT logger has no parent to inherit from").asException();
         } else if (name.equals(AuditOutput.LOGGER_NAME)) {
             throw new ApiError.InvalidRequest("logger", "the level of the audit log cannot be changed").asException();
+        } else if (name.startsWith("software.amazon") || name.startsWith("org.apache.hc")) {
+            throw new ApiError.InvalidRequest("logger", "the S3 client's log stays off, because it has credentials")
+                    .asException();
         } else if (!isRoot && !isKnown(name)) {
             throw new ErrorResponses.HttpException(
                     404, "UNKNOWN_LOGGER", "this process has no logger named '" + name + "' or below it");
