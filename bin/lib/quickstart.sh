@@ -15,6 +15,7 @@ stop                 Stop the brokers and the demo. The data is kept for the nex
   --brokers N            1 to $BROKERS_MAX; default: as many as the data directory has, or 3. A larger N grows the cluster
   --demo                 also run 'millrace demo', an order-processing workload, in the background
   --secure               use TLS, authentication and ACLs, with the files in DIR/security. The data then stays secure
+  --tiered               give the brokers an object store for tiered topics, in DIR/store. The data then keeps it
   --fixed-heap           size the heaps as 'broker start' does, for benchmarks; by default they grow with the load
   --file FILE            the file to produce; default: Millrace's README.md
   --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data
@@ -46,6 +47,8 @@ log_file() { echo "$(broker_dir "$1")/broker.log"; }
 console_file() { echo "$(broker_dir "$1")/console.log"; }
 demo_pid_file() { echo "$data_dir/demo.pid"; }
 demo_log_file() { echo "$data_dir/demo.log"; }
+store_dir() { echo "$data_dir/store"; }
+store_url() { echo "file://$(store_dir | sed 's/%/%25/g; s/ /%20/g; s/#/%23/g; s/?/%3F/g')"; }
 security_dir() { echo "$data_dir/security"; }
 
 # The number of brokers that the data directory was last started with; 0 if it is new.
@@ -71,6 +74,11 @@ initial_voters() {
 # Not 2: two replicas tolerate no more failures than one.
 replication_factor() {
   if [ "$brokers" -ge 3 ]; then echo 3; else echo 1; fi
+}
+
+# Whether the data directory has been started with --tiered.
+is_tiered() {
+  grep -qs 'remote-storage.url = "file' "$data_dir"/broker-*/broker.conf
 }
 
 bootstrap() {
@@ -174,7 +182,9 @@ quoted() {
 }
 
 write_config() {
-  local id="$1" other seeds="" include=""
+  local id="$1" other seeds="" include="" store=""
+  [ -z "$tiered" ] || store="
+  remote-storage.url = $(quoted "$(store_url)")"
   [ -z "$secure" ] || include="
 include required(file($(quoted "$(security_dir)/broker-$id/security.conf")))"
   for other in $BROKER_IDS; do seeds="$seeds, \"127.0.0.1:$(http_port "$other")\""; done
@@ -186,7 +196,7 @@ millrace {
   data-dir = $(quoted "$(broker_dir "$id")/data")
   log-file = $(quoted "$(log_file "$id")")
   auto-create-topics = on
-  cleanup-interval = 10s
+  cleanup-interval = 10s$store
   cluster {
     name = "quickstart"
     host = "127.0.0.1"
@@ -448,6 +458,9 @@ quickstart_start() {
   # Use the canonical path, because 'stop' finds the processes by it.
   data_dir="$(cd "$data_dir" && pwd -P)"
   [ -z "$secure" ] || create_security_files
+  if [ -n "$tiered" ] && ! is_tiered && [ "$running" -gt 0 ]; then
+    die "the cluster is running without an object store; first run 'millrace quickstart stop --data-dir $data_dir'"
+  fi
   if [ "$running" -eq "$brokers" ]; then
     echo "already running, with data in $data_dir"
   else
@@ -514,6 +527,15 @@ As the super user 'admin', whose password is in $keys/admin.password:
     https://127.0.0.1:$(http_port 1)/api/v1/topics
   grpcurl -cacert $keys/ca.pem -cert $keys/client-admin/cert.pem -key $keys/client-admin/key.pem \\
     127.0.0.1:$(client_port 1) millrace.v1.SecurityService/GetIdentity
+EOF
+  [ -z "$tiered" ] || cat <<EOF
+
+Try tiered storage:
+  $millrace topic create events --config remote.storage.enable=true \\
+    --config local.retention.ms=1000 --config remote.upload.interval.ms=1000$option
+  seq 1000 | $millrace produce events$option
+  $millrace topic describe events$option
+  $millrace log dump $(printf %q "$(store_url)")      # lists the topics' URLs, which it can also dump
 EOF
   # A write waits for the new leader. Until the election, 'describe' would still show the killed broker.
   local describe="$millrace topic describe $TOPIC$option" write="echo hello | $millrace produce $TOPIC$option"
@@ -600,6 +622,7 @@ quickstart() {
   brokers=""
   demo=""
   heap=elastic
+  tiered=""
   secure=""
   case "${1:-}" in
     start | stop | status)
@@ -621,6 +644,11 @@ quickstart() {
         ;;
       --fixed-heap)
         heap=fixed
+        shift
+        continue
+        ;;
+      --tiered)
+        tiered=yes
         shift
         continue
         ;;
@@ -657,6 +685,7 @@ quickstart() {
   done
   if [ -d "$data_dir" ]; then data_dir="$(cd "$data_dir" && pwd -P)"; fi
   if is_secure; then secure=yes; elif [ "$action" != start ]; then secure=""; fi
+  if is_tiered; then tiered=yes; fi
   existing="$(existing_brokers)"
   base_port="${base_port:-$(previous_base_port client 9092)}"
   http_base_port="${http_base_port:-$(previous_base_port http 9192)}"

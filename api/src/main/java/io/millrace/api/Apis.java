@@ -1,4 +1,5 @@
 package io.millrace.api;
+import io.millrace.node.replicas.BrokerTiering;
 
 import io.millrace.api.admin.AdminApi;
 import io.millrace.api.admin.ClusterAdminApi;
@@ -130,6 +131,7 @@ public record Apis(
             HealthService health,
             StatusExchange statuses,
             DiskReport disk,
+            BrokerTiering tiering,
             ResponseMemoryPool responseMemory,
             LongSupplier wallClockMillis,
             Consumer<String> errors) {}
@@ -191,6 +193,7 @@ public record Apis(
                 backend.inspection(),
                 timeouts,
                 live,
+                backend.tiering(),
                 new RecordDeletion(access, backend.topics(), backend.gateway(), timeouts));
         ClusterAdminApi clusterAdmin = new ClusterAdminApi(
                 access,

@@ -91,6 +91,7 @@ final class ApiWiring {
                 health,
                 new StatusExchange(context, health, resources.metrics.requests(), lags),
                 node.diskReport,
+                node.tiering,
                 responseMemory,
                 node.clocks::latestMillis,
                 resources.metrics.requests()::recordError);

@@ -103,6 +103,7 @@ class AuthorizationTest {
             entry("DescribeTransaction", BY_ID),
             entry("ForceAbortTransaction", BY_ID),
             entry("CreateTopic", "{'name':'$T','partitions':1,'replicationFactor':1}"),
+            entry("RestoreTopic", "{'sourceUrl':'s3://bucket'}"),
             entry("AlterTopic", "{'name':'$T','partitions':2,'settings':{'retention.ms':'3600000'}}"),
             entry("CreateRoute", "{'name':'$G','sourceTopic':'from','targetTopic':'to','filter':'1 * 1 == 1'}"),
             entry("ImportRoute", "{'name':'$G','sourceTopic':'from','targetTopic':'to','filter':'1 * 1 == 1'}"),
@@ -128,7 +129,7 @@ class AuthorizationTest {
             entry("DrainBroker", "{'brokerId':9}"),
             entry("UndrainBroker", "{'brokerId':1}"),
             entry("UnregisterBroker", "{'brokerId':9}"),
-            entry("UpgradeFeatures", "{'featureLevel':1}"),
+            entry("UpgradeFeatures", "{'featureLevel':2}"),
             entry("AddVoter", "{'brokerId':1}"),
             entry("RemoveVoter", "{'brokerId':9}"),
             entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),
@@ -145,6 +146,8 @@ class AuthorizationTest {
 
     /** The errors of the authorized requests that cannot succeed with one broker and this test's data. */
     private static final Map<String, String> ERRORS = Map.of(
+            "RestoreTopic",
+            "INVALID_REQUEST",
             "TransferLeader",
             "UNKNOWN_BROKER",
             "DrainBroker",
@@ -253,7 +256,7 @@ class AuthorizationTest {
         if (row.requires().equals("a super user")) {
             grant(allow(ALL, Resource.CLUSTER), allow(ALL, Resource.topic("*")), allow(ALL, Resource.group("*")));
             assertThat(reason(alice.send(request, json))).isEqualTo(DENIED);
-            assertThat(reason(admin.send(request, json))).isEmpty();
+            assertThat(reason(admin.send(request, json))).isEqualTo(ERRORS.getOrDefault(rpc, ""));
             assertThat(Files.readString(auditFile))
                     .contains(row.auditAction().orElseThrow())
                     .doesNotContain("SCRAM-SHA");

@@ -393,8 +393,10 @@ class ControllerDecisionsTest {
     // Brokers
 
     @Test
-    void newBrokerIsRegistered() {
+    void onlyTheFirstRegistrationSetsTheFeatureLevel() {
         assertThat(register(cluster(), live(1), Optional.empty(), broker(1)))
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 2, broker(1))));
+        assertThat(register(cluster(2), live(1), Optional.empty(), broker(1)))
                 .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(1))));
     }

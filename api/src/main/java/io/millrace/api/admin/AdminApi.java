@@ -1,4 +1,7 @@
 package io.millrace.api.admin;
+import io.millrace.node.replicas.BrokerTiering;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.controller.metadata.TieringRules;
 
 import io.millrace.api.metadata.MetadataConversions;
@@ -63,6 +66,7 @@ public final class AdminApi {
     private final RequestTimeouts timeouts;
     private final LiveSettings settings;
     private final RecordDeletion recordDeletion;
+    private final BrokerTiering tiering;
     private final TopicAutoCreator autoCreator;
     private final PartitionShares partitionShares = new PartitionShares();
 
@@ -74,7 +78,9 @@ public final class AdminApi {
             InspectionService inspection,
             RequestTimeouts timeouts,
             LiveSettings settings,
+            BrokerTiering tiering,
             RecordDeletion recordDeletion) {
+        this.tiering = tiering;
         this.recordDeletion = recordDeletion;
         this.autoCreator =
                 new TopicAutoCreator(access, () -> settings.get().autoCreateTopics(), this::createWithDefaults);
@@ -107,8 +113,28 @@ public final class AdminApi {
                         () -> create(request, false, context));
     }
 
+    /** Restores a topic. It needs a super user, because it gives access to the records of any cluster in the store. */
+    public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, RequestContext context) {
+        return access.asSuperUser(context, "restore-topic", AuditDetails.of(request), () -> {
+            var unused = topics.metadata(); // Fails until the cluster id is known.
+            refuseRestoreSource(request.getSettingsMap());
+            return tiering.findRestoreSource(request.getSourceUrl(), request.getSourceTopic())
+                    .thenCompose(source -> {
+                        RestorePlan plan = new RestorePlan(request, source);
+                        CreateTopicRequest creation = plan.creation();
+                        return create(creation, creation.getSettingsMap(), false, context)
+                                .thenApply(created -> plan.response(created.getTopic(), System.currentTimeMillis()));
+                    });
+        });
+    }
+
     private CompletionStage<CreateTopicResponse> create(
             CreateTopicRequest request, boolean dryRun, RequestContext context) {
+        return create(request, settings.get().topicDefaults().applyTo(request.getSettingsMap()), dryRun, context);
+    }
+
+    private CompletionStage<CreateTopicResponse> create(
+            CreateTopicRequest request, Map<String, String> overrides, boolean dryRun, RequestContext context) {
         Optional<String> problem = TopicName.validationErrorForCreate(request.getName());
         if (problem.isPresent()) {
             throw new ApiError.InvalidTopicName(request.getName(), problem.get()).asException();
@@ -125,7 +151,7 @@ public final class AdminApi {
                                 partitionCount(request),
                                 request.getReplicationFactor() == USE_DEFAULT ? 0 : request.getReplicationFactor(),
                                 assignment(request.getAssignmentList()),
-                                settings.get().topicDefaults().applyTo(request.getSettingsMap()),
+                                overrides,
                                 partitionShares.allowance(
                                         topics::metadata,
                                         request.getName(),

@@ -1,4 +1,6 @@
 package io.millrace.api.admin;
+import io.millrace.tiering.StoreBrowser;
+import io.millrace.protocol.v1.RestoreTopicRequest;
 
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.node.config.LiveSettings;
@@ -19,6 +21,16 @@ final class AuditDetails {
         return Map.of(
                 "partitions", request.getPartitions(),
                 "replicationFactor", request.getReplicationFactor(),
+                "settings", settings(request.getSettingsMap(), key -> true));
+    }
+
+    /** A URL can contain a secret by mistake, as its user or in its query. */
+    static Map<String, Object> of(RestoreTopicRequest request) {
+        String url = request.getSourceUrl();
+        return Map.of(
+                "sourceUrl", url.contains("@") ? "(not shown)" : StoreBrowser.directoryUrl(url),
+                "sourceTopic", request.getSourceTopic(),
+                "name", request.getName(),
                 "settings", settings(request.getSettingsMap(), key -> true));
     }
 

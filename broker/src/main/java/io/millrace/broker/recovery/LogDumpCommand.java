@@ -1,4 +1,15 @@
 package io.millrace.broker.recovery;
+import io.millrace.store.ObjectStore;
+import java.util.List;
+import java.util.regex.Matcher;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.store.ObjectStores;
+import io.millrace.tiering.RemoteReader;
+import io.millrace.tiering.ObjectKeys;
+import io.millrace.tiering.RemoteManifest;
+import io.millrace.tiering.StoreBrowser;
+import java.util.OptionalInt;
+import io.millrace.protocol.record.RecordBatch;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -31,11 +42,13 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "dump",
         description = {
-            "Print the records of one replica, including its compacted log.",
+            "Print the records of one replica, including its compacted log, or those in an object store.",
             "The last records may never have been acknowledged. If a segment is damaged,"
                     + " the records before the damage are printed, and the exit code is 1."
         })
 final class LogDumpCommand implements Callable<Integer> {
+    private static final long CACHE_BYTES = 16 << 20;
+
     private enum Format {
         JSON,
         VALUE,
@@ -46,8 +59,11 @@ final class LogDumpCommand implements Callable<Integer> {
     private final PrintStream errors;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
-    @Parameters(paramLabel = "DIR", description = "The replica's directory, such as data/replicas/orders-0~17.")
-    private Path directory;
+    @Parameters(
+            paramLabel = "DIR|URL",
+            description = "The replica's directory, such as data/replicas/orders-0~17, or the s3:// or file:// URL of"
+                    + " a tiered topic or partition. For a directory above those, the topics' URLs are printed.")
+    private String location;
 
     @Option(
             names = "--format",
@@ -71,6 +87,77 @@ final class LogDumpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        try {
+            if (location.contains("://")) {
+                dumpRemote();
+            } else {
+                dumpLocal(Path.of(location));
+            }
+            return 0;
+        } finally {
+            if (omitted > 0) {
+                errors.println(
+                        "Omitted " + omitted + " records of aborted or open transactions; --uncommitted prints them.");
+            }
+        }
+    }
+
+    private void dumpRemote() throws IOException {
+        if (format == Format.ENTRIES) {
+            throw new ToolException("an object store has no Raft entries; use --format json or --format value");
+        }
+        Matcher url = StoreBrowser.TOPIC_URL.matcher(StoreBrowser.directoryUrl(location));
+        String query = location.contains("?") ? location.substring(location.indexOf('?')) : "";
+        boolean isTopic = url.matches();
+        try (ObjectStore store = openStore(isTopic ? url.group("store") + query : location)) {
+            StoreBrowser browser = new StoreBrowser(store);
+            if (!isTopic) {
+                List<String> topics = browser.topicDirectories("");
+                if (topics.isEmpty()) {
+                    throw new ToolException(store.urlOf("") + " has no tiered topics. Check the URL");
+                }
+                for (String topic : topics) {
+                    printLine(Bytes.utf8(store.urlOf(topic) + query));
+                }
+            } else if (url.group("partition") != null) {
+                dumpPartition(store, url.group("topic"), Integer.parseInt(url.group("partition")));
+            } else {
+                StoreBrowser.StoredTopic topic = browser.readTopic(url.group("topic"));
+                for (int partition : topic.partitions().keySet()) {
+                    dumpPartition(store, topic.directory(), partition);
+                }
+                if (!topic.partitionsWithoutManifest().isEmpty()) {
+                    throw new ToolException("partitions " + topic.partitionsWithoutManifest()
+                            + " have no manifest, so the dump may be incomplete");
+                }
+            }
+        }
+    }
+
+    private static ObjectStore openStore(String url) throws IOException {
+        try {
+            return ObjectStores.open(url);
+        } catch (IllegalArgumentException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    private void dumpPartition(ObjectStore store, String topicDirectory, int partition) throws IOException {
+        RemoteReader reader = new RemoteReader(store, CACHE_BYTES);
+        String directory = ObjectKeys.partitionDirectory(topicDirectory, partition);
+        RemoteManifest manifest = reader.latestManifest(directory)
+                .orElseThrow(() -> new ToolException(store.urlOf(directory) + " has no manifest. Check the URL"));
+        long offset = Math.max(fromOffset, manifest.startOffset());
+        while (offset < manifest.endOffset()) {
+            RemoteLog.Batches read = reader.read(manifest, offset, Integer.MAX_VALUE);
+            for (RecordBatch batch : read.slice().batches()) {
+                print(batch, offset, read.isAborted().test(batch), OptionalInt.of(partition));
+            }
+            offset = read.slice().nextOffset();
+        }
+    }
+
+    private void dumpLocal(Path directory) throws IOException {
         OfflineLog.warnOfRedoLog(directory.resolve("../.."), errors);
         try (OfflineLog log = OfflineLog.open(directory)) {
             log.forEachEntry(entry -> {}); // finds damage before anything is printed
@@ -83,7 +170,6 @@ final class LogDumpCommand implements Callable<Integer> {
         try (OfflineLog log = OfflineLog.open(directory)) {
             dump(log);
         }
-        return 0;
     }
 
     private void dump(OfflineLog log) throws IOException {
@@ -97,26 +183,25 @@ final class LogDumpCommand implements Callable<Integer> {
         Map<Long, Long> openFrom = state.transactions().open().stream()
                 .collect(Collectors.toMap(open -> open.producerId(), open -> open.firstOffset()));
         log.forEachBatch(batch -> {
-            if (batch.isControl() || batch.nextOffset() <= first) {
-                return;
-            }
             boolean open = batch.baseOffset() >= openFrom.getOrDefault(batch.producerId(), Long.MAX_VALUE);
-            if (!uncommitted && (open || CommittedBatches.isAborted(batch, aborted))) {
-                omitted += batch.recordCount();
-                return;
-            }
-            for (StoredRecord record : batch.records()) {
-                if (record.offset() >= first) {
-                    printLine(
-                            format == Format.JSON
-                                    ? toJson(record)
-                                    : Objects.requireNonNullElse(record.value(), Bytes.EMPTY));
-                }
-            }
+            print(batch, first, open || CommittedBatches.isAborted(batch, aborted), OptionalInt.empty());
         });
-        if (omitted > 0) {
-            errors.println(
-                    "Omitted " + omitted + " records of aborted or open transactions; --uncommitted prints them.");
+    }
+
+    private void print(RecordBatch batch, long first, boolean isUncommitted, OptionalInt partition) throws IOException {
+        if (batch.isControl() || batch.nextOffset() <= first) {
+            return;
+        } else if (isUncommitted && !uncommitted) {
+            omitted += batch.recordCount();
+            return;
+        }
+        for (StoredRecord record : batch.records()) {
+            if (record.offset() >= first) {
+                printLine(
+                        format == Format.JSON
+                                ? toJson(record, partition)
+                                : Objects.requireNonNullElse(record.value(), Bytes.EMPTY));
+            }
         }
     }
 
@@ -145,8 +230,9 @@ final class LogDumpCommand implements Callable<Integer> {
     }
 
     /** Uses the field names of {@code millrace consume --format json}. */
-    private static Bytes toJson(StoredRecord record) {
+    private static Bytes toJson(StoredRecord record, OptionalInt partition) {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
+        partition.ifPresent(number -> json.put("partition", number));
         json.put("offset", record.offset()).put("timestampMillis", record.timestampMillis());
         put(json, "key", record.key());
         put(json, "value", record.value());

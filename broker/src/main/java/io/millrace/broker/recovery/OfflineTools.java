@@ -21,7 +21,7 @@ public final class OfflineTools {
     @SuppressWarnings("UnusedVariable") // Read by picocli.
     private boolean help;
 
-    @Command(name = "log", description = "Read the logs of a stopped broker without changing them.")
+    @Command(name = "log", description = "Read the logs of a stopped broker or an object store without changing them.")
     private static final class LogCommands {}
 
     private OfflineTools() {}
@@ -31,7 +31,8 @@ public final class OfflineTools {
         System.exit(run(System.out, System.err, arguments));
     }
 
-    static int run(PrintStream out, PrintStream errors, String... arguments) {
+    /** Runs a command, and returns its exit code. */
+    public static int run(PrintStream out, PrintStream errors, String... arguments) {
         return new CommandLine(new OfflineTools())
                 .addSubcommand(new CommandLine(new LogCommands())
                         .addSubcommand(new LogDumpCommand(out, errors))

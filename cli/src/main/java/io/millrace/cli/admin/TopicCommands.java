@@ -37,7 +37,7 @@ import picocli.CommandLine.Spec;
         name = "topic",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Create, list, describe, alter, reassign, trim and delete topics.")
+        description = "Create, list, describe, alter, reassign, trim, restore and delete topics.")
 public final class TopicCommands implements Runnable {
     /** The table placeholder for an unknown value. */
     private static final String UNKNOWN = "-";
@@ -100,6 +100,7 @@ public final class TopicCommands implements Runnable {
                 .addSubcommand(new TransferLeader(console))
                 .addSubcommand(new ReassignCommand(console))
                 .addSubcommand(new TrimCommand(console))
+                .addSubcommand(new TopicRestoreCommand(console))
                 .addSubcommand(new Delete(console));
     }
 
@@ -107,7 +108,7 @@ public final class TopicCommands implements Runnable {
     public void run() {
         throw new ParameterException(
                 spec.commandLine(),
-                "missing command: create, list, describe, alter, reassign, transfer-leader, trim or delete");
+                "missing command: create, list, describe, alter, reassign, transfer-leader, trim, restore or delete");
     }
 
     @Command(name = "create", mixinStandardHelpOptions = true, description = "Create a topic.", footer = SETTINGS_HELP)
@@ -414,7 +415,7 @@ public final class TopicCommands implements Runnable {
      * Waits until all partitions have a leader or the elections stall, and reports progress. A stall does not undo the
      * change to the topic.
      */
-    private static TopicDescription awaitLeaders(ClientCommand command, MillraceClient client, TopicDescription topic) {
+    static TopicDescription awaitLeaders(ClientCommand command, MillraceClient client, TopicDescription topic) {
         LeaderProgress progress = new LeaderProgress(command.timeout().toNanos(), System.nanoTime());
         TopicDescription current = topic;
         while (true) {

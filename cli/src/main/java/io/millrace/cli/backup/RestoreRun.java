@@ -318,6 +318,7 @@ final class RestoreRun {
             warn("topic " + topic.name() + " gets min.insync.replicas=" + replicas);
         }
         settings.remove("max.message.bytes");
+        settings.keySet().removeIf(name -> name.startsWith("remote."));
         existingTopics.put(
                 topic.name(),
                 admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings)
@@ -325,7 +326,17 @@ final class RestoreRun {
         journal.put(step("create", topic.name()), "");
     }
 
+    /** Precedes the records, which may not fit on the disks. This cluster may have no object store. */
+    private void restoreTiering(SavedTopic topic) {
+        Map<String, String> settings = new HashMap<>(topic.settings());
+        settings.keySet().removeIf(name -> !name.startsWith("remote.") || name.equals("remote.restore.source"));
+        if (!settings.isEmpty()) {
+            alterOrWarn(topic.name(), settings, "is not tiered");
+        }
+    }
+
     private void importTopic(SavedTopic topic) throws IOException {
+        restoreTiering(topic);
         long oldestMillis = Long.MAX_VALUE;
         for (int number = 0; number < topic.partitions().size(); number++) {
             TopicPartition partition = new TopicPartition(topic.name(), number);
@@ -348,21 +359,22 @@ final class RestoreRun {
         journal.once(step("configure", topic.name()), () -> restoreSettings(topic, oldestOfAll));
     }
 
-    /** The saved limit can be higher than this cluster allows, even if all records are small. */
-    private void restoreMessageBytes(String topic, String value) {
+    private void alterOrWarn(String topic, Map<String, String> settings, String consequence) {
         try {
-            admin.alterTopic(topic, Map.of("max.message.bytes", value), List.of());
+            admin.alterTopic(topic, settings, List.of());
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.INVALID_REQUEST) {
                 throw e;
             }
-            warn("topic " + topic + " gets the default max.message.bytes: " + e.getMessage());
+            warn("topic " + topic + " " + consequence + ": " + e.getMessage());
         }
     }
 
     private void restoreSettings(SavedTopic topic, long oldestMillis) {
+        // The saved limit can be higher than this cluster allows, even if all records are small.
         Optional.ofNullable(topic.settings().get("max.message.bytes"))
-                .ifPresent(value -> restoreMessageBytes(topic.name(), value));
+                .ifPresent(value -> alterOrWarn(
+                        topic.name(), Map.of("max.message.bytes", value), "gets the default max.message.bytes"));
         Set<String> names = new HashSet<>(IMPORT_SETTINGS.keySet());
         names.add("deduplication.window.records");
         if (!options.applyRetention()

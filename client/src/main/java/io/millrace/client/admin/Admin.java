@@ -87,6 +87,17 @@ public interface Admin {
     TopicDescription createTopic(NewTopic newTopic, Duration leaderWait);
 
     /**
+     * Creates a tiered topic from the objects that another cluster has uploaded to this cluster's object store. The
+     * records keep their offsets and are not copied. Only a super user may call this.
+     *
+     * @param restore the source, and the changes for the new topic
+     * @return the new topic and its offsets
+     * @throws MillraceException INVALID_REQUEST if the source is missing, ambiguous or unreadable, or an error of
+     *     {@link #createTopic(NewTopic)}
+     */
+    RestoredTopic restoreTopic(TopicRestore restore);
+
+    /**
      * Changes settings of a topic. Other settings keep their values.
      *
      * @param name the topic's name

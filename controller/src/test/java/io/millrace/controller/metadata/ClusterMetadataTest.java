@@ -94,6 +94,7 @@ class ClusterMetadataTest {
                         new MetadataCommand.ChangeSecurity(
                                 1, new UUID(0, 1), SecuritySamples.changes().get(0)),
                         new MetadataCommand.UpgradeFeatures(1, 1),
+                        new MetadataCommand.BootstrapFeatureLevel(1, 2, broker(4)),
                         new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
     }
 

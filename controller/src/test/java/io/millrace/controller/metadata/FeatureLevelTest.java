@@ -50,6 +50,19 @@ class FeatureLevelTest {
         assertRejected(register(3, 3, 4), "first run an older release");
     }
 
+    @Test
+    void onlyAClusterWithoutBrokersIsBootstrappedAtALevel() {
+        var bootstrap = new MetadataCommand.BootstrapFeatureLevel(1, 2, Samples.broker(3));
+        apply(bootstrap);
+        assertThat(metadata.featureLevel()).isEqualTo(1);
+
+        metadata = Samples.cluster(Set.of(1, 2, 3));
+        assertRejected(new MetadataCommand.BootstrapFeatureLevel(1, 99, Samples.broker(3)), "newer release");
+        apply(bootstrap);
+        assertThat(metadata.featureLevel()).isEqualTo(2);
+        assertThat(metadata.brokers()).containsOnlyKeys(3);
+    }
+
     private void apply(MetadataCommand... commands) {
         for (MetadataCommand command : commands) {
             Applied applied = metadata.apply(metadata.appliedIndex() + 1, command);

@@ -1,4 +1,6 @@
 package io.millrace.controller.quorum;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.BrokerRegistration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -51,8 +53,8 @@ class MetadataCodecTest {
     /** The commands of the golden file, in order. Append to both; never change existing ones. */
     private static final List<MetadataCommand> COMMANDS = List.of(
             new MetadataCommand.ClaimController(4, 2, "6f9619ff"),
-            new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), Samples.broker(1)),
-            new MetadataCommand.RegisterBroker(5, Optional.of("6f9619ff"), Optional.of("old"), Samples.broker(2)),
+            new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(1))),
+            new MetadataCommand.RegisterBroker(5, Optional.of("6f9619ff"), Optional.of("old"), ofLevelOne(Samples.broker(2))),
             Samples.createTopic(5, "orders", 2, List.of(List.of(1, 2), List.of(2, 1))),
             Samples.createTopic(5, "logs", 1, List.of(List.of(1)), FLUSHED_BY_OS),
             new MetadataCommand.DeleteTopic(5, "orders", 17),
@@ -71,7 +73,7 @@ class MetadataCodecTest {
             new MetadataCommand.SetBrokerState(5, 2, BrokerState.DRAINING),
             new MetadataCommand.SetBrokerState(5, 2, BrokerState.ACTIVE),
             new MetadataCommand.UnregisterBroker(5, 2),
-            new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)),
+            new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), ofLevelOne(Samples.withCapacity(3, 2.5))),
             new MetadataCommand.ReassignPartitions(
                     5,
                     List.of(
@@ -86,7 +88,8 @@ class MetadataCodecTest {
             new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))),
             new MetadataCommand.UpgradeFeatures(5, 2),
             new MetadataCommand.StartGeneration(3, -7),
-            new MetadataCommand.DownMembers(4, -7, List.of(8L, 9L)));
+            new MetadataCommand.DownMembers(4, -7, List.of(8L, 9L)),
+            new MetadataCommand.BootstrapFeatureLevel(1, 2, ofLevelOne(Samples.broker(1))));
 
     @Test
     void commandFormatMatchesTheGoldenFile() throws IOException {
@@ -98,9 +101,11 @@ class MetadataCodecTest {
 
     @Test
     void snapshotFormatMatchesTheGoldenFile() throws IOException {
-        ClusterMetadata metadata = Samples.cluster(Set.of(1), 1, 2);
+        ClusterMetadata metadata = Samples.cluster(Set.of(1));
         for (MetadataCommand command : List.of(
-                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)),
+                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(1))),
+                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(2))),
+                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.withCapacity(3, 2.5))),
                 Samples.createTopic(1, "orders", 1, List.of(List.of(1), List.of(1))),
                 new MetadataCommand.AlterTopic(1, "orders", 5, FLUSHED_BY_OS, List.of(List.of(1)), ""),
                 reassign(0, 2),
@@ -266,5 +271,11 @@ class MetadataCodecTest {
                     .lines()
                     .toList();
         }
+    }
+
+    /** The golden files do not follow the levels that this build supports. */
+    private static BrokerRegistration ofLevelOne(BrokerRegistration b) {
+        return new BrokerRegistration(
+                b.brokerId(), b.directoryId(), b.client(), b.http(), b.rack(), b.capacity(), new FeatureRange(1, 1), List.of());
     }
 }

@@ -1,4 +1,7 @@
 package io.millrace.node.replicas;
+import io.millrace.node.error.ApiError;
+import java.util.concurrent.Semaphore;
+import io.millrace.tiering.StoreBrowser;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import org.slf4j.Logger;
@@ -45,6 +48,7 @@ import java.io.Closeable;
 public final class BrokerTiering implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BrokerTiering.class);
     private static final RateLimitedLog FAILURES = new RateLimitedLog(LOG);
+    private static final int SEARCHES_MAX = 2;
     private static final long RETRY_MILLIS = 5_000;
     private static final long CHECK_INTERVAL_MILLIS = 60_000;
     private static final long COLLECTION_INTERVAL_MILLIS = 3_600_000;
@@ -73,6 +77,7 @@ public final class BrokerTiering implements AutoCloseable {
     private final Supplier<String> clusterId;
     private final BrokerStore store;
     private final StoreCheck check;
+    private final Semaphore searches = new Semaphore(SEARCHES_MAX);
     private volatile @Nullable TieredStorage storage;
     private volatile Set<Long> tieredTopicIds = Set.of();
 
@@ -202,6 +207,24 @@ public final class BrokerTiering implements AutoCloseable {
                         .thenApply(done -> true);
             });
         }
+    }
+
+    /** Runs {@link StoreBrowser#findSource} in the background. Throws or fails with an error for the client. */
+    public CompletionStage<StoreBrowser.StoredTopic> findRestoreSource(String url, String topic) {
+        if (!hasStore()) {
+            throw new ApiError.InvalidRequest("source_url", BrokerStore.NOT_CONFIGURED).asException();
+        } else if (!searches.tryAcquire()) {
+            throw new ApiError.Overloaded(SEARCHES_MAX + " restores are already in progress", 0).asException();
+        }
+        return storage().inBackground(() -> {
+            try {
+                return new StoreBrowser(store).findSource(url, topic, clusterId.get());
+            } catch (IOException e) {
+                throw new ApiError.InvalidRequest("source_url", String.valueOf(e.getMessage())).asException();
+            } finally {
+                searches.release();
+            }
+        });
     }
 
     /** Returns whether the cluster had a tiered topic at the last call of {@link #maintain}. */

@@ -1,4 +1,6 @@
 package io.millrace.broker.listener.grpc;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.RestoreTopicRequest;
 
 import akka.grpc.javadsl.Metadata;
 import io.millrace.api.admin.AdminApi;
@@ -67,6 +69,11 @@ final class AdminGrpcService implements AdminServicePowerApi {
     @Override
     public CompletionStage<CreateTopicResponse> createTopic(CreateTopicRequest request, Metadata metadata) {
         return api.createTopic(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, Metadata metadata) {
+        return api.restoreTopic(request, CallContexts.of(metadata));
     }
 
     @Override

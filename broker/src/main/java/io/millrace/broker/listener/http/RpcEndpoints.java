@@ -45,6 +45,7 @@ final class RpcEndpoints {
                         AdminServiceGrpc.getDescribeFeaturesMethod(),
                         (request, caller) -> cluster.describeFeatures(caller)),
                 rpc(AdminServiceGrpc.getCreateTopicMethod(), admin::createTopic),
+                rpc(AdminServiceGrpc.getRestoreTopicMethod(), admin::restoreTopic),
                 rpc(AdminServiceGrpc.getDescribeTopicMethod(), admin::describeTopic),
                 rpc(AdminServiceGrpc.getAlterTopicMethod(), admin::alterTopic),
                 rpc(AdminServiceGrpc.getDeleteTopicMethod(), admin::deleteTopic),

@@ -1,4 +1,8 @@
 package io.millrace.client.internal.admin;
+import io.millrace.client.admin.TopicRestore;
+import io.millrace.client.admin.RestoredTopic;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.RestoreTopicRequest;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.Admin;
@@ -117,6 +121,26 @@ public final class DefaultAdmin implements Admin {
         Topic topic = change(AdminServiceGrpc.getCreateTopicMethod(), request).getTopic();
         caller.metadata().merge(topic);
         return AdminResponses.topic(topic, List.of());
+    }
+
+    @Override
+    public RestoredTopic restoreTopic(TopicRestore restore) {
+        RestoreTopicRequest request = RestoreTopicRequest.newBuilder()
+                .setSourceUrl(restore.sourceUrl())
+                .setSourceTopic(restore.sourceTopic())
+                .setName(restore.name())
+                .setReplicationFactor(restore.replicationFactor())
+                .putAllSettings(restore.configs())
+                .build();
+        RestoreTopicResponse response = change(AdminServiceGrpc.getRestoreTopicMethod(), request);
+        caller.metadata().merge(response.getTopic());
+        return new RestoredTopic(
+                AdminResponses.topic(response.getTopic(), List.of()),
+                response.getSourceUrl(),
+                response.getPartitionsList().stream()
+                        .map(range -> new RestoredTopic.Offsets(range.getStartOffset(), range.getEndOffset()))
+                        .toList(),
+                List.copyOf(response.getWarningsList()));
     }
 
     @Override

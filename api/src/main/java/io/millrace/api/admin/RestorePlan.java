@@ -1,0 +1,60 @@
+package io.millrace.api.admin;
+import io.millrace.tiering.RemoteManifest;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.node.error.ApiError;
+import java.util.List;
+import java.util.Map;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.Topic;
+import io.millrace.tiering.StoreBrowser.StoredPartition;
+import io.millrace.tiering.StoreBrowser.StoredTopic;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.RestoreTopicRequest;
+
+/** The topic that a restore creates from a source in the object store, and the report on it. Pure. */
+record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
+
+    /** The broker's defaults for new topics must not be added to these settings. */
+    CreateTopicRequest creation() {
+        RemoteManifest.Topic stored = source.description();
+        return CreateTopicRequest.newBuilder()
+                .setName(request.getName().isEmpty() ? stored.name() : request.getName())
+                .setPartitions(stored.partitions())
+                .setReplicationFactor(request.getReplicationFactor())
+                .putAllSettings(settings())
+                .putSettings(TopicSettingValue.RESTORE_SOURCE, source.directory())
+                .setLeaderWaitMillis(2_000)
+                .build();
+    }
+
+    private Map<String, String> settings() {
+        try {
+            return TopicSettings.altered(source.description().settings(), request.getSettingsMap(), List.of());
+        } catch (IllegalArgumentException e) {
+            throw new ApiError.InvalidRequest("settings", String.valueOf(e.getMessage())).asException();
+        }
+    }
+
+    RestoreTopicResponse response(Topic created, long nowMillis) {
+        var response = RestoreTopicResponse.newBuilder().setTopic(created).setSourceUrl(source.url());
+        for (int number = 0; number < created.getPartitionsCount(); number++) {
+            var offsets = response.addPartitionsBuilder();
+            StoredPartition stored = source.partitions().get(number);
+            if (stored != null) {
+                offsets.setStartOffset(stored.startOffset()).setEndOffset(stored.endOffset());
+            }
+        }
+        List<Integer> missing = source.partitionsWithoutManifest();
+        if (!missing.isEmpty()) {
+            response.addWarnings("partitions " + missing + " have no manifest in the store, and start empty");
+        }
+        TopicSettings settings = TopicSettings.of(settings());
+        long expiredMillis = nowMillis - settings.retentionMillis().orElse(TopicSettings.NO_LIMIT);
+        if (settings.hasRetention()
+                && source.partitions().values().stream().anyMatch(it -> it.firstObjectMillis() < expiredMillis)) {
+            response.addWarnings("some restored records are older than retention.ms and expire now. To keep them,"
+                    + " delete the new topic, and restore it again with retention.ms=-1");
+        }
+        return response.build();
+    }
+}

@@ -1,0 +1,163 @@
+package io.millrace.tiering;
+import java.util.ArrayList;
+import java.util.NavigableMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.stream.IntStream;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.concurrent.Executors;
+import java.util.Comparator;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import io.millrace.store.ObjectStore;
+import java.util.List;
+import java.io.IOException;
+import java.util.concurrent.Future;
+import java.util.concurrent.ConcurrentSkipListMap;
+
+/** The search for topics and partitions in a store, for restores and offline tools. All methods block. */
+public final class StoreBrowser {
+    /** Splits a {@link #directoryUrl} into the store, a topic's directory and optionally a partition number. */
+    public static final Pattern TOPIC_URL =
+            Pattern.compile("(?<store>.*/)(?<topic>[^/]+/[^/]+/\\d+-[0-9a-f-]{36}/)(?:(?<partition>\\d{1,4})/)?");
+
+    private static final int TOPIC_DEPTH = 3;
+    private static final int PARTITIONS_MAX = 10_000;
+    private static final int READ_THREADS = 16;
+    private static final int CANDIDATES_SHOWN = 5;
+    private static final Pattern DIRECTORY = Pattern.compile("((?!\\.\\.?/)[\\w.-]{1,255}/){0," + TOPIC_DEPTH + "}");
+
+    /** A summary of a partition's latest manifest. {@code firstObjectMillis} is the largest long if it is empty. */
+    public record StoredPartition(RemoteManifest.Topic topic, long startOffset, long endOffset, long firstObjectMillis) {}
+
+    /** A topic's directory, with those partitions that have a manifest. There is at least one. */
+    public record StoredTopic(String directory, String url, NavigableMap<Integer, StoredPartition> partitions) {
+        /** Returns the description with the most partitions, because a topic can only grow. */
+        public RemoteManifest.Topic description() {
+            return partitions.values().stream()
+                    .map(StoredPartition::topic)
+                    .max(Comparator.comparingInt(RemoteManifest.Topic::partitions))
+                    .orElseThrow();
+        }
+
+        public List<Integer> partitionsWithoutManifest() {
+            return IntStream.range(0, Math.min(description().partitions(), PARTITIONS_MAX))
+                    .filter(number -> !partitions.containsKey(number))
+                    .boxed()
+                    .toList();
+        }
+    }
+
+    private final ObjectStore store;
+    private final RemoteReader reader;
+
+    public StoreBrowser(ObjectStore store) {
+        this.store = store;
+        this.reader = new RemoteReader(store, 0);
+    }
+
+    /** Removes the query from the URL of a directory, and adds the final slash. */
+    public static String directoryUrl(String url) {
+        String path = url.split("\\?", 2)[0].replace(" ", "%20");
+        return path.endsWith("/") ? path : path + "/";
+    }
+
+    /** Returns the topic directories at or below a directory. The store may be rooted anywhere above them. */
+    public List<String> topicDirectories(String directory) throws IOException {
+        if (TOPIC_URL.matcher(store.urlOf(directory)).matches()) {
+            return List.of(directory);
+        }
+        List<String> found = new ArrayList<>();
+        if (depthOf(directory) < TOPIC_DEPTH) {
+            for (String child : store.directories(directory)) {
+                found.addAll(topicDirectories(child));
+            }
+        }
+        return found;
+    }
+
+    /**
+     * Returns the only topic of another cluster that a client's URL and a name select. The URL is never opened or
+     * repeated in an error.
+     *
+     * @param name empty for any name
+     * @throws IOException also if there is no such topic, or more than one; the message is meant for the user
+     */
+    public StoredTopic findSource(String url, String name, String ownClusterId) throws IOException {
+        String root = store.urlOf("");
+        String wanted = directoryUrl(url);
+        if (!wanted.startsWith(root) || !DIRECTORY.matcher(wanted.substring(root.length())).matches()) {
+            throw new IOException("the URL must be the brokers' object store, " + root
+                    + ", or the directory of a cluster or a topic in it");
+        }
+        List<String> candidates = List.of(wanted.substring(root.length()));
+        for (long depth = depthOf(candidates.get(0)); depth < TOPIC_DEPTH; depth++) {
+            List<String> children = new ArrayList<>();
+            for (String parent : candidates) {
+                children.addAll(store.directories(parent));
+            }
+            children.removeIf(child -> depthOf(child) == 2 && !name.isEmpty() && !child.endsWith("/" + name + "/"));
+            candidates = children;
+        }
+        List<String> named = candidates.stream()
+                .filter(key -> ObjectKeys.topicOf(key)
+                        .filter(topic -> name.isEmpty() || topic.name().equals(name))
+                        .isPresent())
+                .toList();
+        List<String> foreign = named.stream().filter(key -> !key.startsWith(ownClusterId + "/")).toList();
+        if (named.isEmpty()) {
+            throw new IOException("no such topic in " + wanted + ". 'millrace log dump URL' lists the topics");
+        } else if (foreign.isEmpty()) {
+            throw new IOException(store.urlOf(named.get(0)) + " belongs to this cluster, which would delete the"
+                    + " restored records. Restore the topic in another cluster");
+        } else if (foreign.size() > 1) {
+            throw new IOException(foreign.size() + " topics match. Use the URL of one, such as: "
+                    + foreign.stream().limit(CANDIDATES_SHOWN).map(store::urlOf).collect(Collectors.joining(" ")));
+        }
+        return readTopic(foreign.get(0));
+    }
+
+    private static long depthOf(String directory) {
+        return directory.chars().filter(c -> c == '/').count();
+    }
+
+    /** Reads the latest manifests of a topic's partitions, several at a time. */
+    public StoredTopic readTopic(String directory) throws IOException {
+        NavigableMap<Integer, StoredPartition> partitions = new ConcurrentSkipListMap<>();
+        ExecutorService pool =
+                Executors.newFixedThreadPool(READ_THREADS, new DefaultThreadFactory("millrace-remote-browse", true));
+        try {
+            List<Future<?>> reads = new ArrayList<>();
+            for (String child : store.directories(directory)) {
+                String number = child.substring(directory.length(), child.length() - 1);
+                if (number.matches("\\d{1,4}")) {
+                    reads.add(pool.submit(() -> {
+                        reader.latestManifest(child)
+                                .ifPresent(manifest -> partitions.put(Integer.valueOf(number), summarize(manifest)));
+                        return true;
+                    }));
+                }
+            }
+            for (Future<?> read : reads) {
+                read.get();
+            }
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof IOException failure ? failure : new IOException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted while reading " + store.urlOf(directory), e);
+        } finally {
+            pool.shutdownNow();
+        }
+        if (partitions.isEmpty()) {
+            throw new IOException(store.urlOf(directory) + " has no manifest. Check the URL");
+        }
+        return new StoredTopic(directory, store.urlOf(directory), partitions);
+    }
+
+    private static StoredPartition summarize(RemoteManifest manifest) {
+        List<ObjectRef> objects = manifest.objects();
+        long millis = objects.isEmpty() ? Long.MAX_VALUE : objects.get(0).maxTimestampMillis();
+        return new StoredPartition(manifest.topic(), manifest.startOffset(), manifest.endOffset(), millis);
+    }
+}
