@@ -200,6 +200,16 @@ public enum ErrorCode {
     UNKNOWN_ROUTE(Effect.NOT_APPLIED),
     /** A route with this name has other topics or another filter. Metadata: {@code route}. */
     ROUTE_ALREADY_EXISTS(Effect.NOT_APPLIED),
+    /**
+     * The records are only in the object store, which has failed or is too slow. Metadata: {@code topic},
+     * {@code partition}, {@code problem}.
+     */
+    REMOTE_STORAGE_UNAVAILABLE(Effect.NOT_APPLIED),
+    /**
+     * An object of a tiered topic is missing or corrupt. Metadata: {@code topic}, {@code partition}, and
+     * {@code problem}, which names the object.
+     */
+    REMOTE_OBJECT_DAMAGED(Effect.REFUSED),
 
     /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
     CONNECTION_FAILED(Effect.NOT_APPLIED),

@@ -554,6 +554,33 @@ public sealed interface ApiError {
         }
     }
 
+    @SerialName("remote-storage-unavailable")
+    record RemoteStorageUnavailable(String topic, int partition, String problem) implements ApiError {
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.UNAVAILABLE,
+                            ErrorReason.REMOTE_STORAGE_UNAVAILABLE,
+                            "cannot read " + name(topic, partition) + " from the object store: " + problem)
+                    .withPartition(topic, partition)
+                    .with("problem", problem)
+                    .retry(RetryClass.AFTER_INTERVENTION);
+        }
+    }
+
+    @SerialName("remote-object-damaged")
+    record RemoteObjectDamaged(String topic, int partition, String problem) implements ApiError {
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.DATA_LOSS,
+                            ErrorReason.REMOTE_OBJECT_DAMAGED,
+                            "cannot read " + name(topic, partition) + ": " + problem)
+                    .withPartition(topic, partition)
+                    .with("problem", problem);
+        }
+    }
+
     @SerialName("replica-failed")
     record ReplicaFailed(String topic, int partition, String problem) implements ApiError {
         @Override

@@ -250,6 +250,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             fail(request, outcomeUnknown(target, "the leader lost leadership before the write was committed"));
         } else if (reply instanceof PartitionReply.Overloaded overloaded) {
             fail(request, new ApiError.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
+        } else if (reply instanceof PartitionReply.RemoteReadFailed failed && failed.damaged()) {
+            fail(request, new ApiError.RemoteObjectDamaged(target.topic(), target.partition(), failed.problem()));
+        } else if (reply instanceof PartitionReply.RemoteReadFailed failed) {
+            fail(request, new ApiError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
         } else if (reply instanceof PartitionReply.DiskFull) {
             fail(request, new ApiError.DiskFull(target.topic(), target.partition()));
         } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {

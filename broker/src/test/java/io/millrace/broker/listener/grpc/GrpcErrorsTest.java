@@ -307,6 +307,22 @@ class GrpcErrorsTest {
                         "topic",
                         "partition"),
                 row(
+                        new ApiError.RemoteStorageUnavailable("t", 0, "p"),
+                        Code.UNAVAILABLE,
+                        ErrorReason.REMOTE_STORAGE_UNAVAILABLE,
+                        true,
+                        "topic",
+                        "partition",
+                        "problem"),
+                row(
+                        new ApiError.RemoteObjectDamaged("t", 0, "p"),
+                        Code.DATA_LOSS,
+                        ErrorReason.REMOTE_OBJECT_DAMAGED,
+                        false,
+                        "topic",
+                        "partition",
+                        "problem"),
+                row(
                         new ApiError.NotEnoughReplicas("t", 0, 1, 2),
                         Code.UNAVAILABLE,
                         ErrorReason.NOT_ENOUGH_REPLICAS,

@@ -1,4 +1,5 @@
 package io.millrace.partition.replica.api;
+import io.millrace.partition.serialization.JacksonSerializable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -103,6 +104,7 @@ class ReplicaSerializerTest {
                 new PartitionReply.OutcomeUnknown(1),
                 new PartitionReply.DiskFull(2),
                 new PartitionReply.NotEnoughReplicas(2, 1, 3),
+                new PartitionReply.RemoteReadFailed(2, true, "missing"),
                 new PartitionReply.ReplicaFailed(1, "kaputt: ü"));
     }
 
@@ -125,7 +127,7 @@ class ReplicaSerializerTest {
     void encodingIsIndependentOfBufferByteOrder() throws NotSerializableException {
         ReplicaSerializer serializer = new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(kit.system()));
         for (Object message : messages()) {
-            if (message instanceof PartitionReply.Status) {
+            if (message instanceof JacksonSerializable) {
                 continue; // serialized by Jackson
             }
             ByteBuffer buffer = ByteBuffer.allocate(200_000).order(ByteOrder.LITTLE_ENDIAN);
@@ -143,7 +145,7 @@ class ReplicaSerializerTest {
     void manifestsAreStable() {
         ReplicaSerializer serializer = new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(kit.system()));
         List<String> manifests = messages().stream()
-                .filter(message -> !(message instanceof PartitionReply.Status))
+                .filter(message -> !(message instanceof JacksonSerializable))
                 .map(serializer::manifest)
                 .distinct()
                 .toList();
@@ -167,7 +169,7 @@ class ReplicaSerializerTest {
     void truncatedMessagesFailWithNotSerializableException() {
         ReplicaSerializer serializer = new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(kit.system()));
         for (Object message : messages()) {
-            if (message instanceof PartitionReply.Status || message instanceof ReplicaMessage.Open) {
+            if (message instanceof JacksonSerializable || message instanceof ReplicaMessage.Open) {
                 continue;
             }
             byte[] bytes = serializer.toBinary(message);

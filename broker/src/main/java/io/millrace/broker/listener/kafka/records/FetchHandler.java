@@ -254,6 +254,9 @@ final class FetchHandler {
             return result.setErrorCode(Errors.CLUSTER_AUTHORIZATION_FAILED.code());
         } else if (version >= TOPIC_IDS_VERSION && error instanceof ApiError.UnknownTopic) {
             return result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
+        } else if (error instanceof ApiError.RemoteObjectDamaged) {
+            // The Java consumer throws on this code. It would only log UNKNOWN_SERVER_ERROR.
+            return result.setErrorCode(Errors.CORRUPT_MESSAGE.code());
         }
         Errors code = routing.readError(error, source);
         result.setErrorCode(code.code());

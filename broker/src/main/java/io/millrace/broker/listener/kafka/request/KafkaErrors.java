@@ -41,7 +41,7 @@ public final class KafkaErrors {
             case UNKNOWN_BROKER, REASSIGNMENT_REFUSED -> Errors.INVALID_REPLICA_ASSIGNMENT;
             case LEADER_NOT_TRANSFERRED -> Errors.PREFERRED_LEADER_NOT_AVAILABLE;
             case NO_LEADER -> Errors.NOT_LEADER_OR_FOLLOWER;
-            case REPLICA_FAILED, DISK_FULL -> Errors.KAFKA_STORAGE_ERROR;
+            case REPLICA_FAILED, DISK_FULL, REMOTE_STORAGE_UNAVAILABLE -> Errors.KAFKA_STORAGE_ERROR;
             case NOT_ENOUGH_REPLICAS -> Errors.NOT_ENOUGH_REPLICAS;
             // After an expired session, the retry closes the connection, and the client authenticates again.
             case OUTCOME_UNKNOWN,
@@ -75,6 +75,7 @@ public final class KafkaErrors {
             case UNKNOWN_USER -> Errors.RESOURCE_NOT_FOUND;
             case USER_ALREADY_EXISTS -> Errors.DUPLICATE_RESOURCE;
             case LAST_SUPER_USER, POLICY_VIOLATION -> Errors.POLICY_VIOLATION;
+            case REMOTE_OBJECT_DAMAGED -> Errors.UNKNOWN_SERVER_ERROR;
             case INTERNAL_ERROR, ERROR_REASON_UNSPECIFIED, UNRECOGNIZED -> Errors.UNKNOWN_SERVER_ERROR;
         };
     }
