@@ -148,3 +148,18 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="MillraceRouteFailing",severity="warning",job="millrace"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_problems{job="a",problem="REMOTE_UPLOAD_STALLED"}', values: 1x30}
+      - {series: 'millrace_problems{job="b",problem="REMOTE_OBJECT_DAMAGED"}', values: 1x30}
+      - {series: 'millrace_problems{job="healthy",problem="REMOTE_STORAGE_FAILING"}', values: 1 1 0x30}
+    alert_rule_test:
+      - {alertname: MillraceTieredStorageFailing, eval_time: 4m, exp_alerts: []}
+      - {alertname: MillraceRemoteObjectDamaged, eval_time: 0m, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum without (alertstate, problem) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="MillraceTieredStorageFailing",severity="warning",job="a"}', value: 1}
+          - {labels: '{alertname="MillraceRemoteObjectDamaged",severity="critical",job="b"}', value: 1}

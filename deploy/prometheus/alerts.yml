@@ -36,7 +36,9 @@ groups:
           description: Start the voters that are down, or repair the network between them.
 
       - alert: MillraceHealthProblem
-        expr: max by (job, problem) (millrace_problems{problem!~"BROKER_.*|CAPACITY_LOW|NO_LEADER|UNDER_REPLICATED"}) > 0
+        expr: >
+          max by (job, problem)
+          (millrace_problems{problem!~"BROKER_.*|CAPACITY_LOW|NO_LEADER|REMOTE_.*|UNDER_REPLICATED"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -100,3 +102,19 @@ groups:
         annotations:
           summary: "{{ $value }} routes have failed or are retrying."
           description: Find them with 'millrace route list', and read the error with 'millrace route describe'.
+
+      - alert: MillraceTieredStorageFailing
+        expr: max by (job, problem) (millrace_problems{problem=~"REMOTE_STORAGE_FAILING|REMOTE_UPLOAD_STALLED"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tiered storage reports {{ $labels.problem }}. The disks fill up while uploads lag."
+          description: Read the error with 'millrace cluster status', and the upload lag with 'millrace topic describe'.
+
+      - alert: MillraceRemoteObjectDamaged
+        expr: max by (job) (millrace_problems{problem="REMOTE_OBJECT_DAMAGED"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "An object of a tiered topic is missing or corrupt, and consumers stop at it."
+          description: Find the object with 'millrace cluster status', and see docs/guides/troubleshooting.md.

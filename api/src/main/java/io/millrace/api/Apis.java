@@ -1,4 +1,5 @@
 package io.millrace.api;
+import akka.stream.javadsl.Keep;
 import io.millrace.node.replicas.BrokerTiering;
 
 import io.millrace.api.admin.AdminApi;
@@ -172,6 +173,7 @@ public record Apis(
                 backend.topics(),
                 backend.gateway(),
                 leaders,
+                backend.ledPartitions(),
                 timeouts,
                 errors,
                 settings.partition().fetchBytesMax(),

@@ -1,4 +1,6 @@
 package io.millrace.broker;
+import akka.stream.javadsl.Keep;
+import io.millrace.api.health.TieringHealth;
 
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.api.Apis;
@@ -129,6 +131,12 @@ final class ApiWiring {
                 .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
                 .toList());
         checks.add(coordinators.backgroundWork::findings);
+        checks.add(() -> TieringHealth.findings(
+                settings.brokerId(),
+                node.metadata.current(),
+                node.tiering.storeProblem(),
+                node.tiering.leaders(),
+                node.ledPartitions));
         checks.add(() -> tls.findings(Instant.now()));
         checks.add(() -> coordinators.routes.load().denied().stream()
                 .map(name -> new Finding(Problem.ROUTE_NOT_AUTHORIZED, "route " + name, "its owner lacks a right"))
@@ -186,6 +194,7 @@ final class ApiWiring {
                 health,
                 lags);
         resources.metrics.registerGauges(sources);
+        resources.metrics.registerTiering(node.tiering);
         resources.metrics.requests().observeFilterFailures(apis.fetch()::filterFailures);
     }
 }

@@ -1,4 +1,5 @@
 package io.millrace.cli;
+import io.millrace.testkit.EmbeddedCluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -421,6 +422,10 @@ class ExtremeRecordsTest {
     }
 
     static String cli(MillraceExtension cluster, int status, String command) {
+        return cli(cluster.cluster(), status, command);
+    }
+
+    static String cli(EmbeddedCluster cluster, int status, String command) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         Console console = new Console(
                 InputStream.nullInputStream(),
@@ -429,7 +434,7 @@ class ExtremeRecordsTest {
                 Map.of(),
                 false);
         int actual =
-                MillraceCli.run(console, (command + " -b " + cluster.cluster().bootstrap()).split(" "));
+                MillraceCli.run(console, (command + " -b " + cluster.bootstrap()).split(" "));
         String output = out.toString(StandardCharsets.UTF_8);
         assertThat(actual).as("%s: %s", command, output).isEqualTo(status);
         return output;

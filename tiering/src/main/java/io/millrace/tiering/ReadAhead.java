@@ -51,7 +51,7 @@ final class ReadAhead {
         } catch (IOException e) {
             // The read that needs the index reports the failure.
         }
-        readers.put(new Position(directory, nextOffset), next);
+        readers.asMap().merge(new Position(directory, nextOffset), next, Math::max); // A read may be repeated.
     }
 
     private void download(RemoteReader.Location at) {

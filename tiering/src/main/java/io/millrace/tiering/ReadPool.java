@@ -1,4 +1,5 @@
 package io.millrace.tiering;
+import java.util.concurrent.atomic.LongAdder;
 
 import io.millrace.partition.dispatch.FairExecutor;
 import io.millrace.partition.dispatch.Tenant;
@@ -22,6 +23,7 @@ final class ReadPool {
     private static final int THREADS = 16;
     private static final int PENDING_MAX = 10_000;
 
+    final LongAdder failures = new LongAdder();
     private final Executor executor = new FairExecutor("remote-read", THREADS);
     private final Semaphore pending = new Semaphore(PENDING_MAX);
     private final AtomicBoolean isProbing = new AtomicBoolean();
@@ -37,6 +39,12 @@ final class ReadPool {
     }
 
     <T> CompletableFuture<T> submit(String topic, Callable<T> read) {
+        CompletableFuture<T> result = start(topic, read);
+        var unused = result.whenComplete((value, failure) -> failures.add(failure == null ? 0 : 1));
+        return result;
+    }
+
+    private <T> CompletableFuture<T> start(String topic, Callable<T> read) {
         Executor threads = new Tenant(topic).on(executor);
         if (isStalled) {
             if (isProbing.compareAndSet(false, true)) {

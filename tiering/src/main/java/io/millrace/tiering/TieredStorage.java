@@ -114,6 +114,11 @@ public final class TieredStorage implements Closeable {
         return submit(background, task);
     }
 
+    /** Returns the number of reads and searches that have failed or timed out. */
+    public long failedReads() {
+        return reads.failures.sum();
+    }
+
     private static <T> CompletableFuture<T> submit(Executor executor, Callable<T> task) {
         CompletableFuture<T> result = new CompletableFuture<>();
         executor.execute(() -> {

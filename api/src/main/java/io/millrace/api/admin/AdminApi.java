@@ -1,4 +1,8 @@
 package io.millrace.api.admin;
+import io.millrace.partition.replica.api.RemoteStatus;
+import java.util.Objects;
+import akka.stream.javadsl.Keep;
+import io.millrace.api.admin.RecordDeletion;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.protocol.v1.RestoreTopicResponse;
 import io.millrace.protocol.v1.RestoreTopicRequest;
@@ -387,6 +391,7 @@ public final class AdminApi {
                             reported.ifPresent(status -> byPartition.put(replica.partition(), status)));
                     DescribeTopicResponse.Builder response =
                             DescribeTopicResponse.newBuilder().setTopic(described);
+                    tiering.urlOf(topic).ifPresent(response::setRemoteUrl);
                     for (int i = 0; i < described.getPartitionsCount(); i++) {
                         response.addPartitions(
                                 state(new PartitionKey(topic.id(), i), Optional.ofNullable(byPartition.get(i))));
@@ -401,6 +406,16 @@ public final class AdminApi {
             state.setLogStartOffset(status.logStartOffset())
                     .setHighWatermark(status.highWatermark())
                     .setSizeBytes(status.sizeBytes());
+            RemoteStatus remote = status.remote();
+            if (remote != null) {
+                state.getRemoteBuilder()
+                        .setLocalStartOffset(remote.localStartOffset())
+                        .setUploadedEndOffset(remote.uploadedEndOffset())
+                        .setSizeBytes(remote.remoteBytes())
+                        .setPendingBytes(remote.pendingBytes())
+                        .setUploadLagMillis(remote.lagMillis())
+                        .setProblem(Objects.requireNonNullElse(remote.problem(), ""));
+            }
             leaders.leaderOf(key).ifPresent(known -> state.addAllInSyncReplicas(known.inSync()));
         });
         return state.build();

@@ -76,7 +76,18 @@ final class CachedPartition {
         return true;
     }
 
-    /** Returns the offsets of the latest successful {@link #checkIdle}. */
+    /** Returns whether the next records are only in the object store. The partition may then count as idle. */
+    boolean checkRemote() {
+        LoadMeter leader = route().leader();
+        PublishedOffsets.Offsets now = route().offsets();
+        if (leader == null || now == null || !now.contains(offset) || offset >= leader.localStartOffset()) {
+            return false;
+        }
+        idleAt = now;
+        return true;
+    }
+
+    /** Returns the offsets of the latest successful {@link #checkIdle} or {@link #checkRemote}. */
     PublishedOffsets.Offsets idleOffsets() {
         return Objects.requireNonNull(idleAt);
     }

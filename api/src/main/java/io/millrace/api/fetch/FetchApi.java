@@ -1,4 +1,5 @@
 package io.millrace.api.fetch;
+import io.millrace.partition.metrics.LedPartitions;
 
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
@@ -76,6 +77,7 @@ public final class FetchApi {
     private final TopicLookup topics;
     private final PartitionGateway gateway;
     private final LeaderHints leaders;
+    private final LocalLeaders localLeaders;
     private final RequestTimeouts timeouts;
     private final ExceptionMapper exceptionMapper;
     private final int bytesMax;
@@ -98,6 +100,7 @@ public final class FetchApi {
             TopicLookup topics,
             PartitionGateway gateway,
             LeaderHints leaders,
+            LedPartitions ledPartitions,
             RequestTimeouts timeouts,
             ExceptionMapper exceptionMapper,
             int bytesMax,
@@ -108,6 +111,7 @@ public final class FetchApi {
         this.topics = topics;
         this.gateway = gateway;
         this.leaders = leaders;
+        this.localLeaders = new LocalLeaders(ledPartitions, leaders.broker());
         this.timeouts = timeouts;
         this.exceptionMapper = exceptionMapper;
         this.bytesMax = bytesMax;
@@ -125,8 +129,7 @@ public final class FetchApi {
         return new ReadContext(
                 caller,
                 gateway.as(access.owner(caller), caller.listener()),
-                ends,
-                quota,
+                ends, localLeaders, quota,
                 responseMemory.open(caller),
                 zeroCopy);
     }
@@ -134,7 +137,7 @@ public final class FetchApi {
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
         return new ReadContext(
-                caller, gateway.as(access.owner(caller), caller.listener()), ends, quota, account, false);
+                caller, gateway.as(access.owner(caller), caller.listener()), ends, localLeaders, quota, account, false);
     }
 
     /** Returns how many times a filter has failed on a record. */
@@ -303,6 +306,7 @@ public final class FetchApi {
         ReadLimits.checkPartitions(request.getPartitionsCount());
         Map<PartitionKey, Integer> granted = new ConcurrentHashMap<>();
         Set<PartitionKey> seen = new HashSet<>();
+        Set<PartitionKey> downloading = new HashSet<>(); // guarded by the multi-partition fetch
         MultiPartitionFetch multiFetch = new MultiPartitionFetch(
                 request.getPartitionsList().stream()
                         .map(requested -> fetchSpec(
@@ -314,7 +318,15 @@ public final class FetchApi {
                 limits.minBytes(),
                 limits.waitMillis() > 0,
                 (target, offset, maxBytes, minBytes, waits) -> {
-                    if (!limits.allowsRecords()) {
+                    // Each remote read downloads a whole block, however small its share of the response is.
+                    boolean isRemote = localLeaders.isRemote(target, offset);
+                    if (isRemote && downloading.size() < RemotePrefetches.ACTIVE_MAX) {
+                        downloading.add(target.key());
+                    }
+                    boolean isDeferred = isRemote && !downloading.contains(target.key());
+                    if (isDeferred && waits) { // One of the downloads ends the wait.
+                        return new MultiPartitionFetch.PendingFetch(new CompletableFuture<>(), () -> {});
+                    } else if (isDeferred || !limits.allowsRecords()) {
                         return new MultiPartitionFetch.PendingFetch(
                                 context.fetchOffsetsOnly(target, mode, deadline).thenApply(offsets -> offsets),
                                 () -> {});

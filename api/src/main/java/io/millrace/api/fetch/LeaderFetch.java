@@ -1,4 +1,7 @@
 package io.millrace.api.fetch;
+import java.util.HashSet;
+import io.millrace.partition.replica.api.PartitionCommand;
+import java.util.Set;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.ExceptionMapper;
@@ -38,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  * and only the first batch of the response may exceed a limit (KIP-74).
  *
  * <p>It uses the {@link PublishedOffsets} of leaders to skip idle partitions, to wait for them, and to read cached
- * records. None of that costs an actor message. All other reads go to their replicas.
+ * records. None of that costs an actor message. All other reads go to their replicas. Records in the object
+ * store pass through {@link RemotePrefetches} first.
  */
 final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     /** The approximate heap size of one partition in a request or a response, without its records. */
@@ -118,6 +122,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         /** The index of each partition in {@link #reads}. Guarded by the session, like {@link #finished}. */
         private final Map<CachedPartition, Integer> indexes = new HashMap<>();
 
+        private final Map<CachedPartition, RemotePrefetches.Position> remote = new HashMap<>();
         private boolean finished;
         private int waits;
 
@@ -149,6 +154,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 }
                 finished = true; // The session may belong to the next fetch from now on.
                 session.stopWaiting();
+                context.prefetches.setListener(() -> {});
             }
             expired.complete(false);
             completion.run();
@@ -177,11 +183,19 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 }
             }
             Map<CachedPartition, ApiError> errors = changed.isEmpty() ? Map.of() : router.apply(changed);
+            findRemote(changed, errors);
             List<MultiPartitionFetch.FetchSpec> specs = new ArrayList<>();
             boolean redirects = false;
             for (CachedPartition partition : changed) {
                 if (!partition.checkIdle(mode)) {
                     ApiError error = errors.get(partition);
+                    try {
+                        if (awaitsDownload(partition)) {
+                            continue;
+                        }
+                    } catch (ApiException e) {
+                        error = backend.errors().toApiError(e);
+                    }
                     partition.isRead = true;
                     indexes.put(partition, indexes.size());
                     specs.add(spec(partition, error));
@@ -190,6 +204,25 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 }
             }
             reads.add(specs, redirects || expired.isDone());
+        }
+
+        private void findRemote(List<CachedPartition> routed, Map<CachedPartition, ApiError> errors) {
+            for (CachedPartition partition : routed) {
+                if (!errors.containsKey(partition) && partition.checkRemote()) {
+                    PartitionKey key = partition.route().selection().target().key();
+                    remote.put(partition, new RemotePrefetches.Position(key, partition.offset));
+                } else {
+                    remote.remove(partition);
+                }
+            }
+            Set<RemotePrefetches.Position> wanted = new HashSet<>(remote.values());
+            context.prefetches.removeIf(position -> !wanted.contains(position));
+            context.prefetches.setListener(this::advanceLater);
+        }
+
+        private boolean awaitsDownload(CachedPartition partition) {
+            RemotePrefetches.Position position = remote.get(partition);
+            return position != null && !context.prefetches.poll(position, () -> prefetch(partition));
         }
 
         /** The threads of routers and replicas serve many requests, so the listener must not encode a response there. */
@@ -265,10 +298,28 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 partition.source.topic(), partition.key.partition(), partition.offset, maxBytes, target, error);
     }
 
-    /** Ends an overloaded wait without an error. An error would make the client fetch again at once. */
+    private CompletionStage<PartitionReply> prefetch(CachedPartition partition) {
+        var fetch = new PartitionRequest.Fetch(
+                partition.offset, Math.max(1, partition.maxBytes), 1, 0, mode, 0, PartitionCommand.Fetch.PREFETCH);
+        return context.send(partition.route().selection().target(), fetch, deadlineMillis, backend.broker())
+                .response();
+    }
+
+    /** Hides an outage from a read that was not prefetched, or whose block the cache has evicted. */
+    private CompletionStage<PartitionReply> afterFailedRead(PartitionTarget target, Throwable thrown) {
+        context.prefetches.removeIf(position -> position.partition().equals(target.key()));
+        return is(thrown, ApiError.RemoteStorageUnavailable.class)
+                ? offsetsOnly(target)
+                : CompletableFuture.failedFuture(thrown);
+    }
+
+    private static boolean is(Throwable thrown, Class<? extends ApiError> type) {
+        return ApiException.unwrap(thrown) instanceof ApiException failure && type.isInstance(failure.error());
+    }
+
+    /** Ends a wait without an error after an overload or outage. An error would make the client fetch again at once. */
     private CompletionStage<PartitionReply> afterFailedWait(PartitionTarget target, Throwable thrown) {
-        if (!(ApiException.unwrap(thrown) instanceof ApiException failure
-                && failure.error() instanceof ApiError.Overloaded)) {
+        if (!is(thrown, ApiError.Overloaded.class) && !is(thrown, ApiError.RemoteStorageUnavailable.class)) {
             return CompletableFuture.failedFuture(thrown);
         }
         Executor later = CompletableFuture.delayedExecutor(OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, executor);
@@ -282,7 +333,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             context.onServed(target, fetch, cached, System.nanoTime() - startNanos);
             return CompletableFuture.completedFuture(cached);
         } else if (maxBytes > 0 && selection(target).preferred().isEmpty()) {
-            return call(target, fetch).response();
+            return call(target, fetch).response().exceptionallyCompose(thrown -> afterFailedRead(target, thrown));
         }
         // Only a fetch can confirm that the offset is out of range. On a follower, it would usually find records.
         return offsetsOnly(target)

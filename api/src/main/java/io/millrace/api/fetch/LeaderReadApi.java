@@ -90,6 +90,12 @@ public final class LeaderReadApi {
     /** What an offset lookup searches for. */
     public enum Search {
         EARLIEST,
+        /** The first offset on the leader's disk (KIP-405). */
+        EARLIEST_LOCAL,
+        /** The last offset in the object store (KIP-1005). */
+        LATEST_TIERED,
+        /** The first offset of a tiered partition that has not been uploaded (KIP-1023). */
+        EARLIEST_PENDING_UPLOAD,
         /** The high watermark, or the last stable offset for a committed read. */
         LATEST,
         /** The high watermark, after a quorum has confirmed that this broker still leads. */
@@ -126,7 +132,7 @@ public final class LeaderReadApi {
     private final AccessControl access;
     private final TopicLookup topics;
     private final ReplicaSelector replicas;
-    private final LedPartitions ledPartitions;
+    private final LocalLeaders localLeaders;
     private final RequestTimeouts timeouts;
     private final LeaderFetch.Backend backend;
 
@@ -146,7 +152,7 @@ public final class LeaderReadApi {
         this.access = access;
         this.topics = replicas.topics();
         this.replicas = replicas;
-        this.ledPartitions = ledPartitions;
+        this.localLeaders = new LocalLeaders(ledPartitions, replicas.leaders().broker());
         this.timeouts = timeouts;
         this.backend = new LeaderFetch.Backend(
                 OptionalInt.of(replicas.leaders().broker()), partitionBytesMax, errors, executor);
@@ -219,15 +225,14 @@ public final class LeaderReadApi {
                 ReplicaSelector.Selection selection = resolve(partition.source, options.rack(), denied, caller);
                 PartitionTarget target = selection.target();
                 var unused = topics.readableTopic(target.topic());
-                ReplicaId replica = new ReplicaId(
-                        target.topic(),
-                        target.topicId(),
-                        target.partition(),
-                        replicas.leaders().broker());
+                if (selection.preferred().isPresent() && localLeaders.isRemote(target, partition.offset)) {
+                    // Only a leader prefetches, so a follower would make the client's other partitions wait.
+                    selection = resolve(partition.source, Optional.empty(), denied, caller);
+                }
                 boolean readsHere = selection.leader().equals(backend.broker())
                         && selection.preferred().isEmpty();
                 partition.setRoute(new CachedPartition.Route(
-                        selection, readsHere ? ledPartitions.find(replica).orElse(null) : null));
+                        selection, readsHere ? localLeaders.find(target).orElse(null) : null));
             } catch (ApiException e) {
                 errors.put(partition, backend.errors().toApiError(e));
             }
@@ -256,8 +261,7 @@ public final class LeaderReadApi {
         return topics.metadata()
                 .topic(topic)
                 .filter(known -> known.hasPartition(partition))
-                .flatMap(known -> ledPartitions.find(new ReplicaId(
-                        topic, known.id(), partition, replicas.leaders().broker())))
+                .flatMap(known -> localLeaders.find(new PartitionTarget(topic, known.id(), partition)))
                 .map(LoadMeter::logStartOffset)
                 .orElse(-1L);
     }
@@ -273,7 +277,7 @@ public final class LeaderReadApi {
                 .map(lookup -> window.submit(() -> {
                             var led = resolve(lookup.source(), Optional.empty(), denied, caller);
                             return new OffsetSearch(
-                                            led.epoch(),
+                                            led.epoch(), () -> localLeaders.find(led.target()),
                                             ReadMode.leader(lookup.readCommitted()),
                                             request -> context.send(led.target(), request, deadline, backend.broker())
                                                     .response())

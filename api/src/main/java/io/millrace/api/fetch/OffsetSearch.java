@@ -1,4 +1,7 @@
 package io.millrace.api.fetch;
+import java.util.function.Supplier;
+import io.millrace.partition.metrics.LoadMeter;
+import java.util.function.LongUnaryOperator;
 
 import io.millrace.api.fetch.LeaderReadApi.Found;
 import io.millrace.node.routing.PartitionRequest;
@@ -15,21 +18,39 @@ import java.util.function.Function;
  * An offset lookup in one partition.
  *
  * @param leaderEpoch the epoch of the partition's current leader
+ * @param leader returns that leader, unless it has stepped down
  * @param mode the isolation of the lookup
  * @param partition sends a request to that leader
  */
 record OffsetSearch(
-        int leaderEpoch, ReadMode mode, Function<PartitionRequest, CompletionStage<PartitionReply>> partition) {
+        int leaderEpoch, Supplier<Optional<LoadMeter>> leader, ReadMode mode, Function<PartitionRequest, CompletionStage<PartitionReply>> partition) {
 
     CompletionStage<Found> find(LeaderReadApi.Search search, long timestampMillis) {
         return switch (search) {
-            case EARLIEST -> range(ReadMode.LEADER).thenCompose(range -> withEpoch(range.logStartOffset(), -1));
+            case EARLIEST -> fromRange(start -> start);
+            case EARLIEST_LOCAL -> fromRange(start -> Math.max(start, localStartOffset()));
+            case LATEST_TIERED -> fromRange(start -> uploadedEndOffset() > start ? uploadedEndOffset() - 1 : -1);
+            case EARLIEST_PENDING_UPLOAD ->
+                fromRange(start -> uploadedEndOffset() < 0 ? -1 : Math.max(start, uploadedEndOffset()));
             case LATEST -> range(mode).thenApply(this::end);
             case CONFIRMED_LATEST -> range(new ReadMode(false, true)).thenApply(this::end);
             case TIMESTAMP -> firstAtOrAfter(timestampMillis).thenCompose(this::withEpoch);
             case MAX_TIMESTAMP -> largest(Optional.empty(), Long.MAX_VALUE).thenCompose(this::withEpoch);
             case NOTHING -> CompletableFuture.completedFuture(Found.NONE);
         };
+    }
+
+    /** @param select maps the log start offset to the result, which is -1 if there is none */
+    private CompletionStage<Found> fromRange(LongUnaryOperator select) {
+        return range(ReadMode.LEADER).thenCompose(range -> withEpoch(select.applyAsLong(range.logStartOffset()), -1));
+    }
+
+    private long localStartOffset() {
+        return leader.get().map(LoadMeter::localStartOffset).orElse(0L);
+    }
+
+    private long uploadedEndOffset() {
+        return leader.get().map(LoadMeter::uploadedEndOffset).orElse(-1L);
     }
 
     private Found end(PartitionReply.Offsets range) {
@@ -60,6 +81,9 @@ record OffsetSearch(
 
     /** Reads the epoch from the record's batch. It stays unknown if that fails, for example after retention. */
     private CompletionStage<Found> withEpoch(long offset, long timestampMillis) {
+        if (offset < localStartOffset()) { // The epoch is optional, so it is not worth a download.
+            return CompletableFuture.completedFuture(new Found(offset, timestampMillis, -1, null));
+        }
         return partition
                 .apply(new PartitionRequest.Fetch(offset, 1, 1, 0, ReadMode.LEADER))
                 .handle((reply, thrown) -> {

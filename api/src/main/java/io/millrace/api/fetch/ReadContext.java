@@ -1,4 +1,5 @@
 package io.millrace.api.fetch;
+import io.millrace.partition.pacing.Backoff;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
@@ -27,6 +28,7 @@ public final class ReadContext {
     private final RequestContext caller;
     private final PartitionGateway gateway;
     private final ReadableEnds ends;
+    private final LocalLeaders localLeaders;
     private final RateQuota quota;
     private final ResponseMemoryPool.Account memory;
     private final boolean zeroCopy;
@@ -39,6 +41,9 @@ public final class ReadContext {
      */
     final AtomicInteger lastReadBytes = new AtomicInteger();
 
+    final RemotePrefetches prefetches = new RemotePrefetches(
+            CompletableFuture.delayedExecutor(Backoff.FAULT.delayMillis(), TimeUnit.MILLISECONDS, Runnable::run));
+
     /**
      * Creates a context.
      *
@@ -48,12 +53,14 @@ public final class ReadContext {
             RequestContext caller,
             PartitionGateway gateway,
             ReadableEnds ends,
+            LocalLeaders localLeaders,
             RateQuota quota,
             ResponseMemoryPool.Account memory,
             boolean zeroCopy) {
         this.caller = caller;
         this.gateway = gateway;
         this.ends = ends;
+        this.localLeaders = localLeaders;
         this.quota = quota;
         this.memory = memory;
         this.zeroCopy = zeroCopy;
@@ -90,7 +97,7 @@ public final class ReadContext {
             PartitionRequest.Fetch fetch,
             long deadlineMillis,
             ResponseMemoryPool.Reservation reservation) {
-        if (fetch.waitUntilMillis() <= gateway.nowMillis() || ends.get(target.key(), fetch.mode()) >= 0) {
+        if (fetch.waitUntilMillis() <= gateway.nowMillis() || ends.get(target.key(), fetch.mode()) >= 0 || localLeaders.isRemote(target, fetch.offset())) {
             return fetched(send(target, fetch, deadlineMillis, reservation));
         }
         // Hold memory only while reading the available records. A waiting fetch needs none yet.
@@ -138,6 +145,9 @@ public final class ReadContext {
         long end = ends.get(target.key(), fetch.mode());
         boolean hasRecords = end < 0 || fetch.offset() < end;
         PartitionRequest.Fetch limited = hasRecords ? fetch.withMaxBytes(reservation.reserve(fetch.maxBytes())) : fetch;
+        if (hasRecords && localLeaders.isRemote(target, fetch.offset())) {
+            reservation.shrink(limited.maxBytes()); // A stalled store must not take the memory of local reads.
+        }
         return send(target, limited, deadlineMillis);
     }
 

@@ -66,6 +66,18 @@ public enum Problem {
             "Find the affected group, route, transactional id or scheduled message in the broker's log, and see"
                     + " docs/guides/troubleshooting.md. The problem is reported for a day, or until the broker restarts."),
     COMPACTION_FAILED(Severity.WARNING, "Correct the error. The log grows until a retry succeeds."),
+    REMOTE_STORAGE_FAILING(
+            Severity.WARNING,
+            "Check millrace.remote-storage.url, the network, and the broker's credentials. Writes and local reads"
+                    + " continue, but older records cannot be read, and the disks fill up."),
+    REMOTE_UPLOAD_STALLED(
+            Severity.WARNING,
+            "Correct the error; the upload is retried automatically. If the store is only slow, raise"
+                    + " millrace.remote-storage.upload-threads. Records stay on disk until they are uploaded."),
+    REMOTE_OBJECT_DAMAGED(
+            Severity.WARNING,
+            "Restore the object from a copy, or delete its records with millrace topic trim. Consumers stop at it"
+                    + " until then (see docs/guides/troubleshooting.md)."),
     BROKER_DOWN(
             Severity.WARNING,
             "Restart the broker with its data directory. If that is lost, start it with an empty one;"

@@ -1,4 +1,5 @@
 package io.millrace.api.metrics;
+import io.millrace.node.replicas.BrokerTiering;
 
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -87,6 +88,10 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public TransactionMeters transactions() {
         return new TransactionMeters(registry);
+    }
+
+    public void registerTiering(BrokerTiering tiering) {
+        new TieringMeters(registry, tiering).register();
     }
 
     public void registerRoutes(RouteCoordinator routes) {

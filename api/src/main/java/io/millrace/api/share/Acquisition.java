@@ -1,4 +1,6 @@
 package io.millrace.api.share;
+import io.millrace.controller.metadata.TieringRules;
+import java.util.OptionalLong;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
@@ -48,6 +50,7 @@ final class Acquisition {
     private final ShareBackend backend;
     private final ShareSubscriber member;
     private final Map<Long, String> topicNames;
+    private final boolean isTiered;
     private final AcquireLimits limits;
     private final RequestContext caller;
     private final ResponseMemoryPool.Reservation memory;
@@ -67,6 +70,7 @@ final class Acquisition {
         this.backend = backend;
         this.member = member;
         this.topicNames = topics.stream().collect(Collectors.toMap(TopicMetadata::id, TopicMetadata::name));
+        this.isTiered = topics.stream().anyMatch(TieringRules::isTiered);
         this.limits = limits;
         this.caller = caller;
         this.memory = memory;
@@ -115,6 +119,8 @@ final class Acquisition {
     private CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
         int bytesMax = Math.max(READ_BYTES_MIN, acquired.getSizeBytes());
         List<Lease> leases = Lease.listOf(acquired);
+        // A lease that expired during a slow download would use up a retry.
+        OptionalLong timeoutMillis = isTiered ? OptionalLong.of(acquired.getLeaseMillis() / 2) : OptionalLong.empty();
         return CompletableFuture.completedFuture(leases)
                 .thenComposeAsync(
                         wanted -> {
@@ -122,7 +128,7 @@ final class Acquisition {
                             wanted.sort(Comparator.comparingLong(
                                     lease -> lease.location().offset()));
                             return new MessageReader(backend.reader(), acquired.getReadCommitted())
-                                    .read(wanted.stream().map(Lease::location).toList(), bytesMax);
+                                    .read(wanted.stream().map(Lease::location).toList(), bytesMax, timeoutMillis);
                         },
                         backend.executor())
                 .thenApply(records -> {

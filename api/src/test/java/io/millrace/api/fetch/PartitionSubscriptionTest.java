@@ -1,4 +1,5 @@
 package io.millrace.api.fetch;
+import io.millrace.partition.metrics.LedPartitions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -98,6 +99,7 @@ class PartitionSubscriptionTest {
                     () -> 100,
                     RequestListener.NONE),
             new LeaderHints(new LeaderView(), 1, broker -> false, () -> ClusterMetadata.EMPTY),
+            new LedPartitions(),
             new RequestTimeouts(
                     SettingsLoader.load(Optional.empty(), Map.of(), Map.of("millrace.client.request-timeout", "100 ms"))
                             .clientListener()),

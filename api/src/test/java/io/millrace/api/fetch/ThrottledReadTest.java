@@ -1,4 +1,5 @@
 package io.millrace.api.fetch;
+import io.millrace.partition.metrics.LedPartitions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -28,6 +29,7 @@ class ThrottledReadTest {
             RequestContext.anonymous(ConnectionId.UNKNOWN),
             gateway,
             new ReadableEnds(gateway),
+            new LocalLeaders(new LedPartitions(), 1),
             time.quotas().fetch(),
             new ResponseMemoryPool(() -> 0).open("connection"),
             false);

@@ -259,7 +259,26 @@ public final class TopicCommands implements Runnable {
             return topic.name() + " (id " + topic.id() + ", uuid " + topic.uuid() + "), replication factor "
                     + replicationFactor(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
-                    + table;
+                    + table
+                    + topic.remoteUrl()
+                            .map(url -> "\nTiered to " + url + "\n" + remoteTable(topic))
+                            .orElse("");
+        }
+
+        private static Table remoteTable(TopicDescription topic) {
+            Table table = new Table(
+                    "PARTITION", "LOCAL FROM", "UPLOADED TO", "LOCAL BYTES", "REMOTE BYTES", "PENDING BYTES", "UPLOAD LAG");
+            for (PartitionDescription partition : topic.partitions()) {
+                partition.remote().ifPresent(remote -> table.row(
+                        partition.partition(),
+                        remote.localStartOffset(),
+                        remote.uploadedEndOffset(),
+                        orPlaceholder(partition.sizeBytes()),
+                        remote.sizeBytes(),
+                        remote.pendingBytes(),
+                        remote.uploadLagMillis() / 1_000 + " s"));
+            }
+            return table;
         }
 
         /** Returns {@code 3}, or {@code 2 to 3} if the partitions differ. */
@@ -455,6 +474,10 @@ public final class TopicCommands implements Runnable {
     private static List<String> warnings(TopicDescription topic) {
         List<String> warnings = new ArrayList<>(topic.warnings());
         HotPartition.find(topic.partitions()).ifPresent(hot -> warnings.add(hot.warning()));
+        topic.partitions().stream()
+                .flatMap(partition -> partition.remote().flatMap(remote -> remote.problem()).stream())
+                .findFirst()
+                .ifPresent(problem -> warnings.add("the remote log cannot be updated: " + problem));
         return warnings;
     }
 

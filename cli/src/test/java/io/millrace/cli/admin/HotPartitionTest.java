@@ -1,4 +1,5 @@
 package io.millrace.cli.admin;
+import java.util.Optional;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -20,7 +21,7 @@ class HotPartitionTest {
         for (String text : highWatermarks.split(" ", -1)) {
             OptionalLong end = text.equals("?") ? unknown : OptionalLong.of(Long.parseLong(text));
             partitions.add(new PartitionDescription(
-                    partitions.size(), List.of(1), OptionalInt.of(1), 1, unknown, end, unknown, List.of(1)));
+                    partitions.size(), List.of(1), OptionalInt.of(1), 1, unknown, end, unknown, List.of(1), Optional.empty()));
         }
         assertThat(HotPartition.find(partitions).map(HotPartition::partition).orElse(-1))
                 .isEqualTo(expected);

@@ -1,4 +1,5 @@
 package io.millrace.client.admin;
+import java.util.Optional;
 
 import java.util.Collections;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.UUID;
  * @param configs the effective configuration by name, including defaults
  * @param partitions the partitions, ordered by number
  * @param warnings human-readable warnings; for example, about partitions with two replicas, which tolerate no failure
+ * @param remoteUrl the directory of a tiered topic in the object store; present only from {@link Admin#describeTopic}
  */
 public record TopicDescription(
         String name,
@@ -28,7 +30,8 @@ public record TopicDescription(
         int replicationFactor,
         SortedMap<String, String> configs,
         List<PartitionDescription> partitions,
-        List<String> warnings) {
+        List<String> warnings,
+        Optional<String> remoteUrl) {
     /**
      * Creates a description from copies of the given collections.
      *
@@ -39,6 +42,7 @@ public record TopicDescription(
      * @param configs the effective configuration by name, including defaults
      * @param partitions the partitions, ordered by number
      * @param warnings human-readable warnings
+     * @param remoteUrl the directory of a tiered topic in the object store
      */
     public TopicDescription {
         configs = Collections.unmodifiableSortedMap(new TreeMap<>(configs));
@@ -58,6 +62,7 @@ public record TopicDescription(
      * @param highWatermark the offset after the last committed record
      * @param sizeBytes the size on the leader's disk, in bytes
      * @param inSyncReplicas the ids of the brokers that keep up with the leader
+     * @param remote the part in the object store; empty unless the topic is tiered
      */
     public record PartitionDescription(
             int partition,
@@ -67,7 +72,8 @@ public record TopicDescription(
             OptionalLong logStartOffset,
             OptionalLong highWatermark,
             OptionalLong sizeBytes,
-            List<Integer> inSyncReplicas) {
+            List<Integer> inSyncReplicas,
+            Optional<RemoteLogDescription> remote) {
         /**
          * Creates a description from copies of the given lists.
          *
@@ -79,10 +85,29 @@ public record TopicDescription(
          * @param highWatermark the offset after the last committed record
          * @param sizeBytes the size on the leader's disk, in bytes
          * @param inSyncReplicas the ids of the brokers that keep up with the leader
+         * @param remote the part in the object store; empty unless the topic is tiered
          */
         public PartitionDescription {
             replicas = List.copyOf(replicas);
             inSyncReplicas = List.copyOf(inSyncReplicas);
         }
     }
+
+    /**
+     * The part of a partition's log that is in the object store, as its leader reports it. Immutable.
+     *
+     * @param localStartOffset the first offset that the leader reads from its own disk
+     * @param uploadedEndOffset the first offset that has not been uploaded
+     * @param sizeBytes the size in the store; recent records can also be on disk
+     * @param pendingBytes the estimated size of the records below the last stable offset that have not been uploaded
+     * @param uploadLagMillis how long the oldest of those records has waited at the current leader
+     * @param problem why the latest update of the remote log failed; empty if it succeeded
+     */
+    public record RemoteLogDescription(
+            long localStartOffset,
+            long uploadedEndOffset,
+            long sizeBytes,
+            long pendingBytes,
+            long uploadLagMillis,
+            Optional<String> problem) {}
 }

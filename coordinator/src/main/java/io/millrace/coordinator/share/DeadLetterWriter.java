@@ -1,4 +1,5 @@
 package io.millrace.coordinator.share;
+import java.util.OptionalLong;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.share.state.MessageLocation;
@@ -79,7 +80,7 @@ final class DeadLetterWriter {
         TopicMetadata source = topics.find(effect.topicId()).orElse(null);
         CompletionStage<Set<MessageLocation>> lost = source == null
                 ? CompletableFuture.completedFuture(Set.copyOf(messages))
-                : targets.partitionFor(source).thenCompose(target -> reader.read(messages, 2 * WriteId.BATCH_BYTES_MAX)
+                : targets.partitionFor(source).thenCompose(target -> reader.read(messages, 2 * WriteId.BATCH_BYTES_MAX, OptionalLong.empty())
                         .thenCompose(records -> append(effect, source.name(), target, records)));
         return lost.thenApply(locations -> new ShareResult.DeadLettersWritten(effect.group(), effect.id(), locations));
     }

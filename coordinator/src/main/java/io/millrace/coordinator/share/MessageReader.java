@@ -1,4 +1,6 @@
 package io.millrace.coordinator.share;
+import java.util.concurrent.TimeUnit;
+import java.util.OptionalLong;
 
 import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.coordinator.transfer.PartitionReader;
@@ -42,8 +44,9 @@ public final class MessageReader {
      * Reads messages, and returns their outcomes in the same order.
      *
      * @param bytesMax the limit for each partition; its first message may exceed it
+     * @param timeoutMillis the time after which a partition counts as unavailable
      */
-    public CompletionStage<List<Outcome>> read(List<MessageLocation> messages, int bytesMax) {
+    public CompletionStage<List<Outcome>> read(List<MessageLocation> messages, int bytesMax, OptionalLong timeoutMillis) {
         Map<PartitionKey, IntStream.Builder> indexes = new TreeMap<>();
         for (int i = 0; i < messages.size(); i++) {
             indexes.computeIfAbsent(messages.get(i).payloadPartition(), absent -> IntStream.builder())
@@ -56,15 +59,19 @@ public final class MessageReader {
             int[] wanted = builder.build().toArray();
             long[] offsets = new long[wanted.length];
             Arrays.setAll(offsets, i -> messages.get(wanted[i]).payloadOffset());
-            reads.add(reader.readAt(partition, offsets, bytesMax)
+            CompletableFuture<ReadResult> read =
+                    reader.readAt(partition, offsets, bytesMax).toCompletableFuture();
+            if (timeoutMillis.isPresent()) {
+                read = read.orTimeout(timeoutMillis.getAsLong(), TimeUnit.MILLISECONDS);
+            }
+            reads.add(read
                     .thenAccept(result -> {
                         long[] found = new long[result.records().size()];
                         Arrays.setAll(found, i -> result.records().get(i).offset());
                         for (int index : wanted) {
                             outcomes[index] = outcomeOf(messages.get(index), result, found);
                         }
-                    })
-                    .toCompletableFuture());
+                    }));
         });
         return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
                 .handle((done, failure) -> Arrays.asList(outcomes));

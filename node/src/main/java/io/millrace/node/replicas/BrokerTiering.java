@@ -259,6 +259,11 @@ public final class BrokerTiering implements AutoCloseable {
         return store.failures.sum();
     }
 
+    public long failedReads() {
+        TieredStorage current = storage;
+        return current == null ? 0 : current.failedReads();
+    }
+
     public long uploadedBytes() {
         return store.uploadedBytes.sum();
     }

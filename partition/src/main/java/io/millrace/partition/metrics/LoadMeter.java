@@ -22,6 +22,8 @@ public final class LoadMeter {
     private final PublishedOffsets offsets = new PublishedOffsets();
     private volatile @Nullable ReplicaLog log;
     private volatile long restoredEndOffset;
+    private final AtomicLong uploadedEndOffset = new AtomicLong(-1);
+    private final RemoteReadFailures remoteFailures = new RemoteReadFailures(System::nanoTime);
 
     public PublishedOffsets offsets() {
         return offsets;
@@ -103,8 +105,24 @@ public final class LoadMeter {
         return laggingMembers.get();
     }
 
-    public void setRestoredEndOffset(long offset) {
-        restoredEndOffset = offset;
+    public void setRemoteLog(long restoredEnd, long uploadedEnd) {
+        restoredEndOffset = restoredEnd;
+        uploadedEndOffset.accumulateAndGet(uploadedEnd, Math::max);
+    }
+
+    /** Returns the offset after the remote log, or -1 if there is none. */
+    public long uploadedEndOffset() {
+        return uploadedEndOffset.get();
+    }
+
+    /** Returns the offset below which records must be read from the remote log, or 0 if there is none. */
+    public long localStartOffset() {
+        ReplicaLog opened = log;
+        return opened == null || uploadedEndOffset() < 0 ? 0 : Math.max(opened.firstStoredOffset(), restoredEndOffset);
+    }
+
+    public RemoteReadFailures remoteFailures() {
+        return remoteFailures;
     }
 
     /** Returns the offset below which {@link #log} has only empty batches, in place of restored records. */

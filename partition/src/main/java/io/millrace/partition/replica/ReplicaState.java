@@ -169,7 +169,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
      */
     @Override
     public void skipRecordsThatAreNotStored() {
-        long first = firstStoredOffset();
+        long first = log().firstStoredOffset();
         ManifestPointer remote = manifest();
         if (remote == null || remote.endOffset() < first) {
             advanceLogStartOffset(first);
@@ -190,7 +190,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     void advanceManifest(@Nullable ManifestPointer committed) {
         if (committed != null) {
             manifest.set(ManifestPointer.later(manifest(), committed));
-            load.setRestoredEndOffset(restoredEndOffset());
+            load.setRemoteLog(restoredEndOffset(), committed.endOffset());
         }
     }
 
@@ -201,7 +201,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
 
     @Override
     public long localStartOffset() {
-        return manifest() == null ? 0 : Math.max(firstStoredOffset(), restoredEndOffset());
+        return manifest() == null ? 0 : Math.max(log().firstStoredOffset(), restoredEndOffset());
     }
 
     long restoredEndOffset() {
@@ -215,13 +215,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
                 && (manifest() == null || offsets().highWatermark() < restoredEndOffset());
     }
 
-    private long firstStoredOffset() {
-        long entriesStart = log().startOffset(); // read first: a compacted log is installed before a truncation
-        return log().compacted()
-                .filter(file -> file.endOffset() >= entriesStart)
-                .map(CompactedLogSummary::startOffset)
-                .orElse(entriesStart);
-    }
+    
 
     @Override
     public boolean isLogStartOffsetKnown() {

@@ -62,14 +62,19 @@ function Topic({ name, tab, parameters }) {
     <//>`;
   return html`
     <${Page} title=${name} parents=${[['Topics', 'topics']]} actions=${description.data && actions}>
-      ${loaded(description, ({ topic, partitions }) => html`
-        <${Warnings} of=${topic.warnings} />
+      ${loaded(description, ({ topic, partitions, remoteUrl }) => html`
+        <${Warnings} of=${[...topic.warnings, ...partitions.flatMap(one => one.remote?.problem || []).slice(0, 1)]} />
         <${Facts} of=${{
           'Partitions': count(partitions.length),
           'Replication factor': topic.replicationFactor,
           'Retained offsets': count(sum(partitions, one => one.highWatermark - one.logStartOffset)),
-          'Size of one copy': bytes(sum(partitions, one => one.sizeBytes)),
+          [remoteUrl ? 'Local size of one copy' : 'Size of one copy']: bytes(sum(partitions, one => one.sizeBytes)),
+          ...remoteUrl && {
+            'Remote size': bytes(sum(partitions, one => one.remote?.sizeBytes)),
+            'Upload lag': duration(Math.max(...partitions.map(one => one.remote?.uploadLagMillis ?? 0))),
+          },
         }} />
+        ${remoteUrl && html`<p class="muted">Tiered to <code>${remoteUrl}</code></p>`}
         <${Tabs} base=${['topics', name]} names=${['messages', 'partitions', 'scheduled', 'settings']} current=${tab} />
         ${tab === 'messages' && html`
           <${Messages} key=${JSON.stringify(parameters)} topic=${name} partitionCount=${partitions.length}
@@ -98,6 +103,11 @@ function Partitions({ topic: { name, partitions }, states }) {
         ['Start offset', one => one.logStartOffset],
         ['High watermark', one => one.highWatermark],
         ['Size', one => one.sizeBytes, bytes],
+        ...states.some(one => one.remote) ? [
+          ['Local from', one => one.remote?.localStartOffset],
+          ['Remote size', one => one.remote?.sizeBytes, bytes],
+          ['Upload lag', one => one.remote?.uploadLagMillis, duration],
+        ] : [],
       ]} />
     <//>`;
 }

@@ -1,4 +1,5 @@
 package io.millrace.client.internal.admin;
+import io.millrace.protocol.v1.RemoteLogState;
 
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;
@@ -53,7 +54,11 @@ final class AdminResponses {
 
     private AdminResponses() {}
 
-    static TopicDescription topic(Topic topic, List<PartitionState> states) {
+    static TopicDescription topic(Topic topic) {
+        return topic(topic, List.of(), "");
+    }
+
+    static TopicDescription topic(Topic topic, List<PartitionState> states, String remoteUrl) {
         Map<Integer, PartitionState> byPartition = new HashMap<>();
         states.forEach(state -> byPartition.put(state.getPartition(), state));
         List<TopicDescription.PartitionDescription> partitions = new ArrayList<>();
@@ -68,7 +73,8 @@ final class AdminResponses {
                     state.hasLogStartOffset() ? OptionalLong.of(state.getLogStartOffset()) : OptionalLong.empty(),
                     state.hasHighWatermark() ? OptionalLong.of(state.getHighWatermark()) : OptionalLong.empty(),
                     state.hasSizeBytes() ? OptionalLong.of(state.getSizeBytes()) : OptionalLong.empty(),
-                    state.getInSyncReplicasList()));
+                    state.getInSyncReplicasList(),
+                    state.hasRemote() ? Optional.of(remoteLog(state.getRemote())) : Optional.empty()));
         }
         return new TopicDescription(
                 topic.getName(),
@@ -77,7 +83,18 @@ final class AdminResponses {
                 topic.getReplicationFactor(),
                 new TreeMap<>(topic.getSettingsMap()),
                 partitions,
-                topic.getWarningsList());
+                topic.getWarningsList(),
+                Optional.of(remoteUrl).filter(url -> !url.isEmpty()));
+    }
+
+    private static TopicDescription.RemoteLogDescription remoteLog(RemoteLogState state) {
+        return new TopicDescription.RemoteLogDescription(
+                state.getLocalStartOffset(),
+                state.getUploadedEndOffset(),
+                state.getSizeBytes(),
+                state.getPendingBytes(),
+                state.getUploadLagMillis(),
+                Optional.of(state.getProblem()).filter(problem -> !problem.isEmpty()));
     }
 
     static ClusterDescription cluster(GetMetadataResponse response) {

@@ -120,7 +120,7 @@ public final class DefaultAdmin implements Admin {
                 .build();
         Topic topic = change(AdminServiceGrpc.getCreateTopicMethod(), request).getTopic();
         caller.metadata().merge(topic);
-        return AdminResponses.topic(topic, List.of());
+        return AdminResponses.topic(topic);
     }
 
     @Override
@@ -135,7 +135,7 @@ public final class DefaultAdmin implements Admin {
         RestoreTopicResponse response = change(AdminServiceGrpc.getRestoreTopicMethod(), request);
         caller.metadata().merge(response.getTopic());
         return new RestoredTopic(
-                AdminResponses.topic(response.getTopic(), List.of()),
+                AdminResponses.topic(response.getTopic()),
                 response.getSourceUrl(),
                 response.getPartitionsList().stream()
                         .map(range -> new RestoredTopic.Offsets(range.getStartOffset(), range.getEndOffset()))
@@ -160,7 +160,7 @@ public final class DefaultAdmin implements Admin {
                 .build();
         Topic topic = change(AdminServiceGrpc.getAlterTopicMethod(), request).getTopic();
         caller.metadata().merge(topic);
-        return AdminResponses.topic(topic, List.of());
+        return AdminResponses.topic(topic);
     }
 
     @Override
@@ -188,7 +188,7 @@ public final class DefaultAdmin implements Admin {
                 .setIncludeInternal(includeInternal)
                 .build();
         return Futures.await(caller.read(AdminServiceGrpc.getListTopicsMethod(), request)).getTopicsList().stream()
-                .map(topic -> AdminResponses.topic(topic, List.of()))
+                .map(AdminResponses::topic)
                 .sorted(Comparator.comparing(TopicDescription::name))
                 .toList();
     }
@@ -198,7 +198,7 @@ public final class DefaultAdmin implements Admin {
         DescribeTopicRequest request =
                 DescribeTopicRequest.newBuilder().setName(name).build();
         var response = Futures.await(caller.read(AdminServiceGrpc.getDescribeTopicMethod(), request));
-        return AdminResponses.topic(response.getTopic(), response.getPartitionsList());
+        return AdminResponses.topic(response.getTopic(), response.getPartitionsList(), response.getRemoteUrl());
     }
 
     @Override

@@ -101,6 +101,9 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             long endOffset,
             ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
+        /** The end offset of a fetch that only loads remote records into the cache. Its reply has no batches. */
+        public static final long PREFETCH = -1;
+
         public Fetch(
                 long requestId,
                 long offset,

@@ -1,4 +1,7 @@
 package io.millrace.partition.replica.fetch;
+import io.millrace.partition.net.RateLimitedLog;
+import org.slf4j.LoggerFactory;
+import io.millrace.partition.metrics.RemoteReadFailures;
 
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
@@ -136,6 +139,9 @@ public final class ReadHandler {
 
     /** A search continues after its client has left, so the limits on pending requests do not bound them. */
     private static final int SEARCHES_MAX = 256;
+
+    private static final RateLimitedLog REMOTE_FAILURES =
+            new RateLimitedLog(LoggerFactory.getLogger(ReadHandler.class));
 
     private final ActorContext<ReplicaMessage> actor;
 
@@ -415,15 +421,24 @@ public final class ReadHandler {
         } else if (damaged && !manifest.equals(replica.manifest())) {
             serve(read); // the object may have become garbage during the read
         } else if (read instanceof Fetch fetch) {
-            respond(fetch, new PartitionReply.RemoteReadFailed(fetch.requestId(), damaged, problem));
+            respond(fetch, remoteFailure(fetch.requestId(), fetch.offset(), damaged, problem));
         } else if (read instanceof GetOffsets get) {
-            respond(get, new PartitionReply.RemoteReadFailed(get.requestId(), damaged, problem));
+            respond(get, remoteFailure(get.requestId(), replica.logStartOffset(), damaged, problem));
         }
     }
 
+    private PartitionReply remoteFailure(long requestId, long offset, boolean damaged, String problem) {
+        REMOTE_FAILURES.warn("{} cannot read its remote log: {}", id, problem);
+        load.remoteFailures().add(new RemoteReadFailures.Failure(offset, damaged, problem));
+        return new PartitionReply.RemoteReadFailed(requestId, damaged, problem);
+    }
+
     private void onRemoteBatches(Fetch fetch, RemoteLog.Batches read) {
+        load.remoteFailures().onRead(fetch.offset(), read.slice().nextOffset());
         if (fetch.offset() < replica.logStartOffset()) {
             serve(fetch); // the records were deleted during the read
+        } else if (fetch.endOffset() == Fetch.PREFETCH) {
+            delayOrRespond(fetch, LogSlice.EMPTY);
         } else {
             respondWithout(fetch, read.slice(), fetch.mode().readCommitted() ? read.isAborted() : batch -> false);
         }

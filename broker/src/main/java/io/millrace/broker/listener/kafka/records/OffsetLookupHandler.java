@@ -42,9 +42,9 @@ final class OffsetLookupHandler {
             -1L, new Special(Search.LATEST, 1),
             -2L, new Special(Search.EARLIEST, 1),
             -3L, new Special(Search.MAX_TIMESTAMP, 7),
-            -4L, new Special(Search.EARLIEST, 8), // the earliest local offset; there is no tiered storage
-            -5L, new Special(Search.NOTHING, 9), // the latest tiered offset
-            -6L, new Special(Search.NOTHING, 11)); // the earliest offset that waits for its upload
+            -4L, new Special(Search.EARLIEST_LOCAL, 8),
+            -5L, new Special(Search.LATEST_TIERED, 9),
+            -6L, new Special(Search.EARLIEST_PENDING_UPLOAD, 11));
 
     private final LeaderReadApi api;
     private final PartitionRouting routing;

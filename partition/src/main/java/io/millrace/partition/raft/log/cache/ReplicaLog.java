@@ -116,6 +116,15 @@ public interface ReplicaLog {
     /** Returns the offset of the first record in the entries. The compacted log may have earlier ones. */
     long startOffset();
 
+    /** Returns the first offset of the entries, or of the compacted log if they continue it. */
+    default long firstStoredOffset() {
+        long entriesStart = startOffset(); // read first: a compacted log is installed before a truncation
+        return compacted()
+                .filter(file -> file.endOffset() >= entriesStart)
+                .map(CompactedLogSummary::startOffset)
+                .orElse(entriesStart);
+    }
+
     /** Returns the size on disk. */
     long sizeBytes();
 

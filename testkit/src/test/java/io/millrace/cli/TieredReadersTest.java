@@ -1,0 +1,328 @@
+package io.millrace.cli;
+import java.nio.file.Path;
+import java.io.IOException;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.api.Test;
+import java.util.stream.Stream;
+import io.millrace.protocol.Bytes;
+import java.util.function.BiFunction;
+import java.util.List;
+import org.junit.jupiter.api.Timeout;
+import java.net.URI;
+import io.millrace.client.common.MillraceException;
+import java.util.stream.IntStream;
+import java.util.Collections;
+import io.grpc.ManagedChannelBuilder;
+import io.millrace.protocol.v1.MessageServiceGrpc;
+import java.time.Duration;
+import org.junit.jupiter.api.BeforeAll;
+import java.util.function.Supplier;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.AfterAll;
+import java.util.Locale;
+import io.millrace.protocol.v1.SubscribeRequest;
+import java.util.concurrent.TimeUnit;
+import io.millrace.client.common.ErrorCode;
+import java.util.concurrent.CompletableFuture;
+import java.util.Map;
+import org.junit.jupiter.api.io.TempDir;
+import io.millrace.testkit.EmbeddedCluster;
+import io.millrace.client.MillraceClient;
+import java.util.concurrent.locks.LockSupport;
+import io.millrace.protocol.v1.FetchRequest;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import java.nio.file.Files;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import java.util.ArrayList;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.client.producer.ProducerRecord;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.admin.AdminClient;
+import java.io.RandomAccessFile;
+import java.net.http.HttpResponse;
+import java.net.http.HttpRequest;
+import java.net.http.HttpClient;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/** Reads records that are only in a directory store, with every kind of reader. */
+@Timeout(60)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class TieredReadersTest {
+    private static final Duration POLL = Duration.ofMillis(100);
+    private static final long TIME = System.currentTimeMillis() - 60_000;
+    private static final int WIDE = 9;
+
+    /** Each partition has "kept", a commit marker, "aborted" and an abort marker in the store, and "tail" on disk. */
+    private static final long TAIL = 4;
+
+    private static Path store;
+    private static EmbeddedCluster cluster;
+    private static MillraceClient client;
+
+    /** Each fault has its own topic, because a cached block would hide it. */
+    @BeforeAll
+    static void start(@TempDir Path directory) {
+        store = directory.resolve("store");
+        cluster = EmbeddedCluster.start(1, Map.of("millrace.remote-storage.url", store.toUri().toString(), "millrace.cleanup-interval", "1s"));
+        client = cluster.client();
+        client.admin().createTopic("local", 1, 1);
+        Map<String, Integer> topics = Map.of("intact", 1, "missing", 1, "outage", 1, "hanging", 1, "wide", WIDE);
+        Map<String, String> tiered = Map.of(
+                "remote.storage.enable", "true",
+                "remote.upload.interval.ms", "1000",
+                "local.retention.bytes", "0",
+                "segment.ms", "1");
+        topics.forEach((topic, count) -> client.admin().createTopic(topic, count, 1, tiered));
+        BiFunction<String, Long, Stream<ProducerRecord>> toAll = (value, time) -> topics.keySet().stream()
+                .flatMap(topic -> IntStream.range(0, topics.get(topic))
+                        .mapToObj(i -> new ProducerRecord(topic, i, null, Bytes.utf8(value), time, List.of())));
+        try (var producer = client.transactionalProducer("history")) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            toAll.apply("kept", TIME).map(producer::send).toList().forEach(CompletableFuture::join);
+            producer.commitTransaction();
+            producer.beginTransaction();
+            toAll.apply("aborted", TIME + 120_000).map(producer::send).toList().forEach(CompletableFuture::join);
+            producer.abortTransaction();
+        }
+        for (String topic : topics.keySet()) {
+            await(() -> remoteLogs(topic).allMatch(log -> log.localStartOffset() == TAIL));
+            client.admin().alterTopic(topic, Map.of("remote.log.copy.disable", "true"), List.of());
+        }
+        try (var producer = client.newProducer()) {
+            toAll.apply("tail", TIME + 1).map(producer::send).toList().forEach(CompletableFuture::join);
+            producer.send(ProducerRecord.of("local", Bytes.utf8("local"))).join();
+        }
+        
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void consumersSeeOneLog(IsolationLevel isolation) {
+        List<String> expected =
+                isolation == IsolationLevel.READ_COMMITTED ? List.of("kept", "tail") : List.of("kept", "aborted", "tail");
+        try (var kafka = kafka(isolation, "intact", "wide");
+                var consumer = client.newConsumer(ConsumerSettings.DEFAULT.withIsolationLevel(isolation))) {
+            List<String> all = take((1 + WIDE) * expected.size(), () -> poll(kafka));
+            assertThat(expected).allMatch(value -> Collections.frequency(all, value) == 1 + WIDE);
+            consumer.assign(List.of(new TopicPartition("intact", 0)));
+            consumer.seek(new TopicPartition("intact", 0), 0);
+            assertThat(take(expected.size(), () -> consumer.poll(POLL)))
+                    .map(record -> record.value().toUtf8())
+                    .isEqualTo(expected);
+        }
+    }
+
+    @Test
+    void grpcReadsRemoteRecordsFromAFewPartitionsAtATime() {
+        var channel = ManagedChannelBuilder.forTarget(cluster.bootstrap()).usePlaintext().build();
+        try {
+            var messages = MessageServiceGrpc.newBlockingStub(channel);
+            var fetch = FetchRequest.newBuilder().setMaxWaitMillis(10_000);
+            IntStream.range(0, WIDE).forEach(i -> fetch.addPartitionsBuilder().setTopic("wide").setPartition(i));
+            assertThat(messages.fetch(fetch.build()).getPartitionsList())
+                    .filteredOn(partition -> partition.getRecordsCount() > 0)
+                    .hasSizeBetween(1, 4);
+            var subscribe = SubscribeRequest.newBuilder();
+            subscribe.addPartitionsBuilder().setTopic("intact").setTimestampMillis(TIME);
+            var stream = messages.subscribe(subscribe.build());
+            assertThat(take(2, () -> stream.next().getFetched().getRecordsList()))
+                    .map(record -> record.getOffset())
+                    .containsExactly(0L, TAIL);
+        } finally {
+            channel.shutdownNow();
+        }
+    }
+
+    @Test
+    void offsetLookupsSpanBothTiers() {
+        List<OffsetSpec> specs = List.of(
+                OffsetSpec.earliestLocal(),
+                OffsetSpec.latestTiered(),
+                OffsetSpec.earliestPendingUpload(),
+                OffsetSpec.earliest(),
+                OffsetSpec.forTimestamp(TIME),
+                OffsetSpec.maxTimestamp());
+        try (var admin = AdminClient.create(Map.of("bootstrap.servers", cluster.bootstrap()))) {
+            assertThat(specs).map(spec -> offset(admin, "intact", spec)).containsExactly(TAIL, TAIL - 1, TAIL, 0L, 0L, 2L);
+            assertThat(specs).map(spec -> offset(admin, "local", spec)).containsExactly(0L, -1L, -1L, 0L, 0L, 0L);
+        }
+    }
+
+    @Test
+    @Order(Integer.MAX_VALUE) // The backup loads every topic into the cache.
+    void toolsReadAndDescribeTheRemoteLog(@TempDir Path backup) {
+        assertThat(client.admin().traceMessage(new TopicPartition("intact", 0), 2).summary()).contains("aborted");
+        assertThat(httpFetch("intact").statusCode()).isEqualTo(200);
+        assertThat(cli("backup create --to " + backup)).contains("30 records");
+        assertThat(cli("topic describe intact")).contains("Tiered to file:").containsPattern("LAG\n0 +4 +4 +\\d+ +[1-9]");
+        assertThat(cli("topic describe intact --json")).contains("\"remoteUrl\":\"file:", "\"localStartOffset\":4");
+        assertThat(cli("topic describe local")).doesNotContain("Tiered");
+        assertThat(List.of("bytes", "pending_bytes", "uploaded_bytes_total")).allMatch(name -> metric(name) > 0);
+    }
+
+    @Test
+    void missingObjectIsAnErrorThatNamesIt(@TempDir Path aside) throws IOException {
+        Path object = firstObject("missing");
+        String name = object.getFileName().toString();
+        Path copy = Files.move(object, aside.resolve(name));
+        assertThatThrownBy(() -> client.reader("missing", 0).fetch(0).join())
+                .cause()
+                .hasMessageContaining(name)
+                .matches(e -> ((MillraceException) e).errorCode() == ErrorCode.REMOTE_OBJECT_DAMAGED);
+        assertThat(httpFetch("missing").body()).contains("REMOTE_OBJECT_DAMAGED", name);
+        assertThat(get("/api/v1/health")).contains("REMOTE_OBJECT_DAMAGED", name);
+        try (var kafka = kafka(IsolationLevel.READ_COMMITTED, "missing")) {
+            assertThatThrownBy(() -> take(1, () -> poll(kafka))).hasMessageContaining("corrupt message");
+            Files.move(copy, object);
+            assertThat(take(2, () -> poll(kafka))).containsExactly("kept", "tail");
+        }
+        assertThat(get("/api/v1/health")).doesNotContain("missing-0");
+    }
+
+    @Test
+    void readersWaitForTheEndOfAnOutage() throws IOException {
+        client.admin().createTopic("routed", 1, 1);
+        Path unmounted = Files.move(store, store.resolveSibling("unmounted"));
+        try (var kafka = kafka(IsolationLevel.READ_COMMITTED, "outage", "local");
+                var queue = client.queue("workers", "outage")) {
+            try {
+                cli("route create copy --from outage --to routed --from-beginning");
+                assertThat(take(1, () -> poll(kafka))).containsExactly("local");
+                assertThat(queue.receive(1, POLL)).isEmpty();
+                await(() -> cli("route describe copy").contains("object store"));
+                assertThat(httpFetch("outage").statusCode()).isEqualTo(503);
+                assertThat(get("/api/v1/health")).contains("REMOTE_STORAGE_FAILING", "outage-0");
+                assertThat(metric("read_failures_total")).isPositive();
+                get("/ready");
+            } finally {
+                Files.move(unmounted, store);
+            }
+            assertThat(take(2, () -> poll(kafka))).containsExactly("kept", "tail");
+            List<QueueMessage> messages = take(2, () -> queue.receive(2, POLL));
+            assertThat(messages).map(QueueMessage::deliveryCount).containsExactly(1, 1);
+            messages.get(0).reject("bad").join();
+        }
+        for (String topic : List.of("routed", "outage.dlq")) {
+            assertThat(ExtremeRecordsTest.read(client, topic, 1).get(0).value()).isEqualTo(Bytes.utf8("kept"));
+        }
+    }
+
+    /** Opening a named pipe blocks until it has a writer. */
+    @Test
+    void hangingDownloadDelaysNoOtherPartition(@TempDir Path aside) throws Exception {
+        Path object = firstObject("hanging");
+        Path copy = Files.move(object, aside.resolve("copy"));
+        assertThat(new ProcessBuilder("mkfifo", object.toString()).start().waitFor()).isZero();
+        double failures = metric("read_failures_total");
+        try (var kafka = kafka(IsolationLevel.READ_COMMITTED, "hanging", "local", "intact")) {
+            assertThat(take(3, () -> poll(kafka))).containsExactlyInAnyOrder("local", "kept", "tail");
+            assertThat(metric("read_failures_total")).as("timeouts").isEqualTo(failures);
+        } finally {
+            Path pipe = Files.move(object, aside.resolve("pipe"));
+            Files.move(copy, object);
+            new RandomAccessFile(pipe.toFile(), "rw").close();
+        }
+    }
+
+    private static Stream<TopicDescription.RemoteLogDescription> remoteLogs(String topic) {
+        return client.admin().describeTopic(topic).partitions().stream().map(it -> it.remote().orElseThrow());
+    }
+
+    private static Path firstObject(String topic) throws IOException {
+        Path directory = Path.of(URI.create(client.admin().describeTopic(topic).remoteUrl().orElseThrow()));
+        try (Stream<Path> objects = Files.list(directory.resolve("0/data"))) {
+            return objects.min(Path::compareTo).orElseThrow();
+        }
+    }
+
+    /** Without a reset policy, the consumer throws on OFFSET_OUT_OF_RANGE. */
+    private static KafkaConsumer<String, String> kafka(IsolationLevel isolation, String... topics) {
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers", cluster.bootstrap(),
+                "isolation.level", isolation.name().toLowerCase(Locale.ROOT),
+                "fetch.max.wait.ms", "50",
+                "auto.offset.reset", "none");
+        var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        consumer.assign(Stream.of(topics)
+                .flatMap(topic -> consumer.partitionsFor(topic).stream())
+                .map(it -> new org.apache.kafka.common.TopicPartition(it.topic(), it.partition()))
+                .toList());
+        consumer.seekToBeginning(consumer.assignment());
+        return consumer;
+    }
+
+    private static List<String> poll(KafkaConsumer<String, String> consumer) {
+        List<String> values = new ArrayList<>();
+        consumer.poll(POLL).forEach(record -> values.add(record.value()));
+        return values;
+    }
+
+    private static long offset(AdminClient admin, String topic, OffsetSpec spec) throws Exception {
+        var partition = new org.apache.kafka.common.TopicPartition(topic, 0);
+        return admin.listOffsets(Map.of(partition, spec)).partitionResult(partition).get().offset();
+    }
+
+    private static <T> List<T> take(int count, Supplier<Iterable<T>> poll) {
+        List<T> taken = new ArrayList<>();
+        await(() -> {
+            poll.get().forEach(taken::add);
+            return taken.size() >= count;
+        });
+        return taken;
+    }
+
+    private static void await(BooleanSupplier condition) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
+        while (!condition.getAsBoolean()) {
+            assertThat(deadline - System.nanoTime()).as("time left").isPositive();
+            LockSupport.parkNanos(10_000_000);
+        }
+    }
+
+    private static String cli(String command) {
+        return ExtremeRecordsTest.cli(cluster, 0, command);
+    }
+
+    private static double metric(String name) {
+        String prefix = "millrace_remote_" + name + " ";
+        return get("/metrics")
+                .lines()
+                .filter(line -> line.startsWith(prefix))
+                .mapToDouble(line -> Double.parseDouble(line.substring(prefix.length())))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private static String get(String path) {
+        HttpResponse<String> response = send(HttpRequest.newBuilder(cluster.http(1).resolve(path)));
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+        return response.body();
+    }
+
+    private static HttpResponse<String> httpFetch(String topic) {
+        return send(HttpRequest.newBuilder(cluster.http(1).resolve("/api/v1/actions/fetch"))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString("{\"topic\":\"" + topic + "\"}")));
+    }
+
+    private static HttpResponse<String> send(HttpRequest.Builder request) {
+        return HttpClient.newHttpClient()
+                .sendAsync(request.version(HttpClient.Version.HTTP_1_1).build(), HttpResponse.BodyHandlers.ofString())
+                .join();
+    }
+}
