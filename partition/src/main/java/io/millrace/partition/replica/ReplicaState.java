@@ -171,9 +171,18 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     public void skipRecordsThatAreNotStored() {
         long first = log().firstStoredOffset();
         ManifestPointer remote = manifest();
-        if (remote == null || remote.endOffset() < first) {
+        boolean isTiered = remote != null || spec.tiering().isPresent();
+        if (!isTiered || (hasLatestManifest() && (remote == null || remote.endOffset() < first))) {
             advanceLogStartOffset(first);
         }
+    }
+
+    /**
+     * Returns whether the pointer is at least as new as the files. It can be older before the log is replayed, and
+     * while a snapshot is being installed. Skipping the records that it lacks would later delete the remote log.
+     */
+    private boolean hasLatestManifest() {
+        return serving && stableFiles().isPresent() && log().firstIndex() <= commitIndex() + 1;
     }
 
     /** Adopts the manifest pointer and the log start offset of the snapshot that precedes the log. */
