@@ -37,6 +37,9 @@ import org.slf4j.LoggerFactory;
  */
 final class ReplicaTiering {
     private static final int READ_BYTES = 1 << 20;
+    /** Each report can make the leader resend its in-flight window. */
+    private static final int CHECKS_PER_FULL_DISK_REPORT = 30;
+
     private static final RateLimitedLog FAILURES = new RateLimitedLog(LoggerFactory.getLogger(ReplicaTiering.class));
 
     /** The end of a background step. {@code prepared} is present if a manifest is ready to be committed. */
@@ -52,6 +55,7 @@ final class ReplicaTiering {
     private final ActorRef<RaftCommand> raft;
     private final ReplicaContext context;
     private long nowMillis;
+    private long fullDiskChecks;
 
     // The state of a leader. A change of the role resets it.
     private @Nullable UploadScheduler scheduler;
@@ -88,6 +92,10 @@ final class ReplicaTiering {
 
     void onCheck(TieringCheck check) {
         nowMillis = check.nowMillis();
+        if (!context.disk().space().followersAcceptRecords() && ++fullDiskChecks % CHECKS_PER_FULL_DISK_REPORT == 0) {
+            // This follower accepts no MANIFEST entry, so only a snapshot can tell it what has been uploaded.
+            raft.tell(RaftCommand.ReportDroppedEntries.INSTANCE);
+        }
         advance();
     }
 

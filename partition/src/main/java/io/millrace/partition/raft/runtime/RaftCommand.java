@@ -66,6 +66,14 @@ public sealed interface RaftCommand {
     }
 
     /**
+     * Makes a follower with a full disk report the entries that it has dropped, once. The leader then sends a snapshot
+     * if it has deleted those entries, and otherwise resends them.
+     */
+    enum ReportDroppedEntries implements RaftCommand {
+        INSTANCE
+    }
+
+    /**
      * Declares that the owner no longer needs the entries up to this index. Whole segments of committed entries may be
      * deleted. A snapshot replaces them for members that fall behind.
      */

@@ -84,6 +84,7 @@ final class RaftMember {
 
     /** True from the start of building a snapshot until the log prefix has been deleted. */
     private boolean truncatingPrefix;
+    private boolean reportsDroppedEntries;
     /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
     private long nextTruncationIndex;
 
@@ -210,6 +211,9 @@ final class RaftMember {
             return onPropose(propose);
         } else if (command instanceof LogSender.Event event) {
             return stepIf(sender.on(event));
+        } else if (command == RaftCommand.ReportDroppedEntries.INSTANCE) {
+            reportsDroppedEntries = true;
+            return none();
         } else if (command instanceof RaftCommand.TruncatePrefix truncation) {
             return step(new Input.TruncatePrefix(truncation.index()));
         } else if (command instanceof SnapshotBuilt built) {
@@ -342,12 +346,14 @@ final class RaftMember {
             return new Message.InstallSnapshot(
                     install.from(), install.to(), install.term(), install.snapshot(), install.offset(), Payload.EMPTY);
         }
+        boolean reports = reportsDroppedEntries;
+        reportsDroppedEntries &= !(message instanceof Message.AppendRequest);
         return !fits && message instanceof Message.AppendRequest request
                 ? new Message.AppendRequest(
                         request.from(),
                         request.to(),
                         request.term(),
-                        core.hasInLog(request.previous()) ? request.previous() : log.start(),
+                        reports || core.hasInLog(request.previous()) ? request.previous() : log.start(),
                         List.of(),
                         request.commitIndex())
                 : message;
