@@ -134,9 +134,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
 
         /** Returns a linearizable copy of this fetch. */
         public Fetch linearizable() {
-            ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true, mode.readCommitted(), mode.kafkaClient());
             return new Fetch(
-                    requestId, offset, maxBytes, minBytes, maxWaitMillis, linearizableMode, zeroCopyBytesMax, replyTo);
+                    requestId, offset, maxBytes, minBytes, maxWaitMillis, mode.asLinearizable(), zeroCopyBytesMax, replyTo);
         }
 
         public Fetch(

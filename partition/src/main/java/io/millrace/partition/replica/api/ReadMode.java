@@ -42,6 +42,10 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
         return new ReadMode(true, linearizable, readCommitted, kafkaClient);
     }
 
+    public ReadMode asLinearizable() {
+        return new ReadMode(anyReplica, true, readCommitted, kafkaClient);
+    }
+
     /** Returns the offset at which a read in this mode ends. */
     public long endOffset(long highWatermark, long lastStableOffset) {
         return readCommitted ? lastStableOffset : highWatermark;

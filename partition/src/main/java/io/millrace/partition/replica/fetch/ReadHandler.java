@@ -420,6 +420,10 @@ public final class ReadHandler {
             reject(read); // the leader may have a later manifest
         } else if (damaged && !manifest.equals(replica.manifest())) {
             serve(read); // the object may have become garbage during the read
+        } else if (damaged && read instanceof Fetch fetch && !fetch.mode().linearizable()) {
+            read(fetch.linearizable()); // a newer leader may have deleted the object
+        } else if (damaged && read instanceof GetOffsets get && !get.mode().linearizable()) {
+            read(new GetOffsets(get.requestId(), get.timestampMillis(), get.mode().asLinearizable(), get.replyTo()));
         } else if (read instanceof Fetch fetch) {
             respond(fetch, remoteFailure(fetch.requestId(), fetch.offset(), damaged, problem));
         } else if (read instanceof GetOffsets get) {
