@@ -100,6 +100,7 @@
     <sim.groups.seeds>40</sim.groups.seeds>
     <sim.groups.raft.seeds>8</sim.groups.raft.seeds>
     <sim.transactions.seeds>40</sim.transactions.seeds>
+    <sim.tiering.seeds>20</sim.tiering.seeds>
   </properties>
 
   <dependencyManagement>
@@ -787,6 +788,7 @@
             <sim.groups.seeds>${sim.groups.seeds}</sim.groups.seeds>
             <sim.groups.raft.seeds>${sim.groups.raft.seeds}</sim.groups.raft.seeds>
             <sim.transactions.seeds>${sim.transactions.seeds}</sim.transactions.seeds>
+            <sim.tiering.seeds>${sim.tiering.seeds}</sim.tiering.seeds>
           </systemPropertyVariables>
           <forkCount>${test.processes}</forkCount>
           <trimStackTrace>false</trimStackTrace>
@@ -826,6 +828,7 @@
         <sim.groups.seeds>200</sim.groups.seeds>
         <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
         <sim.transactions.seeds>2000</sim.transactions.seeds>
+        <sim.tiering.seeds>200</sim.tiering.seeds>
       </properties>
     </profile>
     <profile>

@@ -13,9 +13,9 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.millrace.node.storage.DiskMonitor;
 
-/** Architecture rules for the packages of the modules node, coordinator, api and broker. */
+/** Architecture rules for the packages of the modules store, tiering, node, coordinator, api and broker. */
 @AnalyzeClasses(
-        packages = {"io.millrace.node", "io.millrace.coordinator", "io.millrace.api", "io.millrace.broker"},
+        packages = {"io.millrace.store", "io.millrace.tiering", "io.millrace.node", "io.millrace.coordinator", "io.millrace.api", "io.millrace.broker"},
         importOptions = {ImportOption.DoNotIncludeTests.class, ArchitectureTest.NoTestJars.class})
 class ArchitectureTest {
     /** Excludes the tests of the lower modules, which Maven supplies as jars. */
@@ -90,7 +90,9 @@ class ArchitectureTest {
                             "io.millrace.node.replicas..",
                             "io.millrace.coordinator..",
                             "io.millrace.node.cluster.controller..",
-                            "io.millrace.controller..",
+                            "io.millrace.store..",
+"io.millrace.tiering..",
+"io.millrace.controller..",
                             "io.millrace.partition.replica..")
                     .and(DescribedPredicate.not(
                             resideInAnyPackage("io.millrace.coordinator.classic", "io.millrace.controller.setting"))));
@@ -113,4 +115,21 @@ class ArchitectureTest {
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("akka.actor..", "akka.cluster..", "akka.stream..", "akka.http..");
+
+    @ArchTest
+    static final ArchRule ONLY_THE_STORE_USES_THE_AWS_SDK = noClasses()
+            .that()
+            .resideOutsideOfPackage("io.millrace.store..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("software.amazon..");
+
+    /** The simulation and the offline tools run this code without an actor system. */
+    @ArchTest
+    static final ArchRule TIERING_USES_NO_ACTORS = noClasses()
+            .that()
+            .resideInAPackage("io.millrace.tiering..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("akka..");
 }

@@ -1,4 +1,5 @@
 package io.millrace.partition;
+import io.millrace.protocol.Bytes;
 
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -45,6 +46,7 @@ class PurityTest {
             .should()
             .onlyDependOnClassesThat(PURE.or(PLAIN_JAVA)
                     .or(equivalentTo(TransactionMarker.class))
+                    .or(equivalentTo(Bytes.class))
                     .or(equivalentTo(Idempotence.class)));
 
     /** The metadata quorum runs on the same Raft packages. */

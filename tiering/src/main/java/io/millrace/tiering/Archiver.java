@@ -70,7 +70,8 @@ public final class Archiver {
                         Stream.ofNullable(base).map(ManifestPointer::key), editor.garbage().stream())
                 .filter(unneeded -> unneeded.startsWith(directory))
                 .toList();
-        return new RemoteLog.Prepared(pointer, garbage, round.sweep() || editor.needsSweep() || discardsAll);
+        boolean leavesOrphans = editor.needsSweep() || (discardsAll && base != null && base.sizeBytes() > 0);
+        return new RemoteLog.Prepared(pointer, garbage, round.sweep() || leavesOrphans);
     }
 
     private static RemoteManifest empty(RemotePartition partition) {

@@ -79,6 +79,7 @@ final class DataObjectWriter {
         endBlock();
         blocks.forEach(block -> block.writeTo(reserve(Block.ENTRY_BYTES)));
         String key = ObjectKeys.range(directory, ObjectKeys.DATA, baseOffset, endOffset, generation);
+        int checksum = checksumFrom(blockPosition);
         store.put(key, buffer.array(), buffer.position());
         long millisMax =
                 blocks.stream().mapToLong(Block::maxTimestampMillis).max().orElseThrow();
@@ -90,7 +91,7 @@ final class DataObjectWriter {
                 millisMax,
                 buffer.position(),
                 buffer.position() - blockPosition,
-                checksumFrom(blockPosition));
+                checksum);
     }
 
     private int checksumFrom(int position) {

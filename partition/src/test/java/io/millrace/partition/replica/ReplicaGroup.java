@@ -1,4 +1,6 @@
 package io.millrace.partition.replica;
+import io.millrace.partition.replica.remote.TieringPolicy;
+import java.util.function.Function;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
@@ -73,6 +75,7 @@ public final class ReplicaGroup implements AutoCloseable {
     private final ActorTestKit kit;
     private final IntFunction<Disk> disks;
     private final RaftSettings raft;
+    private final Function<ReplicaId, Optional<TieringPolicy>> tiering;
     private final OpenLogs openLogs = new OpenLogs();
     private final LedPartitions ledPartitions = new LedPartitions();
     private final long topicId;
@@ -160,6 +163,22 @@ public final class ReplicaGroup implements AutoCloseable {
             Retention retention,
             Optional<DedupBounds> dedup,
             Integer... brokers) {
+        this(kit, disks, raft, topicId, settings, logSettings, retention, dedup, id -> Optional.empty(), brokers);
+    }
+
+    /** @param tiering is called from the replicas' threads, whenever they read their settings */
+    public ReplicaGroup(
+            ActorTestKit kit,
+            IntFunction<Disk> disks,
+            RaftSettings raft,
+            long topicId,
+            PartitionSettings settings,
+            LogSettings logSettings,
+            Retention retention,
+            Optional<DedupBounds> dedup,
+            Function<ReplicaId, Optional<TieringPolicy>> tiering,
+            Integer... brokers) {
+        this.tiering = tiering;
         this.dedup = dedup;
         this.logSettings = logSettings;
         this.flush = logSettings.flush();
@@ -190,12 +209,12 @@ public final class ReplicaGroup implements AutoCloseable {
     }
 
     /** Changes the retention without a notification, then sends {@code Open} to all running replicas. */
-    void changeAndOpen(Retention newRetention) {
+    public void changeAndOpen(Retention newRetention) {
         retention = newRetention;
         running.values().forEach(replica -> replica.tell(ReplicaMessage.Open.INSTANCE));
     }
 
-    void setCompaction(Optional<CompactionPolicy> policy) {
+    public void setCompaction(Optional<CompactionPolicy> policy) {
         compaction = policy;
         reconfigure(flush, retention, dedup);
     }
@@ -237,7 +256,7 @@ public final class ReplicaGroup implements AutoCloseable {
                                 dedup,
                                 compaction,
                                 segments,
-                                Optional.empty()),
+                                tiering.apply(id(broker))),
                         () -> settings,
                         context,
                         observer.getRef())));
@@ -258,7 +277,7 @@ public final class ReplicaGroup implements AutoCloseable {
         isolated.add(broker);
     }
 
-    void reconnect(int broker) {
+    public void reconnect(int broker) {
         isolated.remove(broker);
     }
 
@@ -277,7 +296,7 @@ public final class ReplicaGroup implements AutoCloseable {
     }
 
     /** Returns the Raft actor of the first replica instance that the supervisor started. */
-    ActorRef<RaftCommand> raft(int broker) {
+    public ActorRef<RaftCommand> raft(int broker) {
         String path = replica(broker)
                 .path()
                 .child("$a")
@@ -436,5 +455,9 @@ public final class ReplicaGroup implements AutoCloseable {
     void setSegments(SegmentPolicy policy) {
         segments = policy;
         running.values().forEach(replica -> replica.tell(PartitionControl.Reconfigure.INSTANCE));
+    }
+
+    public void tellAll(ReplicaMessage message) {
+        running.values().forEach(replica -> replica.tell(message));
     }
 }

@@ -21,7 +21,7 @@ public final class TestDisk implements Disk {
     private final AtomicInteger quarantineCount = new AtomicInteger();
     private volatile DiskSpace space = DiskSpace.NORMAL;
 
-    void space(DiskSpace now) {
+    public void space(DiskSpace now) {
         space = now;
     }
 

@@ -24,13 +24,13 @@ import javax.tools.ToolProvider;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A class loader that reloads the partition and controller modules with patched production code. The sources are
+ * A class loader that reloads three modules with patched production code. The sources are
  * patched and compiled in memory, so the shipped code needs no hooks for planting bugs.
  */
 public final class MutatedSources extends ClassLoader {
-    private static final List<String> RELOADED_PACKAGES = List.of("io.millrace.partition.", "io.millrace.controller.");
+    private static final List<String> RELOADED_PACKAGES = List.of("io.millrace.partition.", "io.millrace.controller.", "io.millrace.tiering.");
     /** The module directories, which are siblings of the working directory. */
-    private static final List<String> MODULES = List.of("partition", "controller");
+    private static final List<String> MODULES = List.of("partition", "controller", "tiering");
 
     /** One text replacement in one source file. */
     public record Patch(String className, String original, String replacement) {
@@ -141,7 +141,7 @@ public final class MutatedSources extends ClassLoader {
         return classes;
     }
 
-    /** Loads all classes of the two modules itself, so that unchanged classes link against the patched ones. */
+    /** Loads all classes of those modules itself, so that unchanged classes link against the patched ones. */
     @Override
     protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
         if (RELOADED_PACKAGES.stream().noneMatch(name::startsWith)) {

@@ -1,0 +1,13 @@
+package io.millrace.partition.replica.recovery;
+import io.millrace.partition.producer.ProducerState;
+import java.util.List;
+import io.millrace.partition.raft.model.Entry;
+
+/** Access to {@link LoggedWrites} for the tests of other modules. */
+public final class LogUpdates {
+    private LogUpdates() {}
+
+    public static void append(Entry entry, ProducerState state) {
+        LoggedWrites.extract(List.of(entry)).forEach(state::onAppended);
+    }
+}

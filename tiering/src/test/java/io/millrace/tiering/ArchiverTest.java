@@ -1,0 +1,128 @@
+package io.millrace.tiering;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.UploadRound;
+import java.io.IOException;
+import java.util.Optional;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import java.util.Arrays;
+import io.millrace.partition.raft.model.Payload;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.replica.remote.DamagedObjectException;
+import java.util.Random;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import org.junit.jupiter.params.provider.ValueSource;
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.model.Entry;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.millrace.partition.raft.model.EntryType;
+import org.jspecify.annotations.Nullable;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+class ArchiverTest {
+    private static final RemotePartition PARTITION = Fixtures.partition("old", 1, Optional.empty());
+
+    private final MemoryStore store = new MemoryStore();
+    private final RemoteReader reader = new RemoteReader(store, 0);
+    private final Archiver archiver = new Archiver(store, reader, 2);
+
+    /** The objects are small enough to try every position, with a random change at each. */
+    @Test
+    void anyChangedByteOrTruncationIsReportedWithTheObjectsName() throws IOException {
+        ManifestPointer pointer = upload(null, 0, 3);
+        assertThat(store.keys(PARTITION.directory() + ObjectKeys.PAGES)).hasSize(1);
+        Random random = new Random(1);
+        for (String key : store.keys("")) {
+            byte[] intact = store.bytesOf(key);
+            for (int position = 0; position < intact.length; position++) {
+                byte[] changed = intact.clone();
+                changed[position] ^= (byte) random.nextInt(1, 256);
+                for (byte[] damaged : List.of(changed, Arrays.copyOf(intact, position))) {
+                    store.objects.put(key, damaged);
+                    assertThatThrownBy(() -> assertReadable(reader.manifest(pointer.key()), 0, 3, 1))
+                            .isInstanceOf(DamagedObjectException.class)
+                            .hasMessageContaining(store.urlOf(key));
+                }
+            }
+            store.objects.put(key, intact);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {300_000, 1_200_000})
+    void objectWithSeveralBlocksKeepsBytesFlagsAndTimestamps(int valueBytes) throws IOException {
+        var prepared = archiver.prepare(PARTITION, Fixtures.round(upload(null, 0, 0), 0, 8), Fixtures.endlessLog(valueBytes));
+        RemoteManifest manifest = reader.manifest(prepared.pointer().key());
+
+        assertThat(reader.index(manifest.objects().get(0))).hasSizeGreaterThan(2);
+        assertReadable(manifest, 0, 8, valueBytes);
+        assertThat(prepared.needsSweep()).as("an empty base leaves no orphans").isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {0, 2, 4, 7})
+    void recoveredClusterContinuesFromTheSuccessorOfAReplacedManifest(long trimmedTo) throws IOException {
+        ManifestPointer survivor = upload(null, 0, 4);
+        var unused = upload(survivor, trimmedTo, 12);
+        List<String> inherited = store.keys("old/");
+        RemotePartition recovered = Fixtures.partition("new", 1, Optional.empty());
+        long start = Math.min(trimmedTo, 4);
+
+        assertThatThrownBy(() -> archiver.committed(PARTITION, survivor)).isInstanceOf(DamagedObjectException.class);
+        assertReadable(archiver.committed(recovered, survivor), start, 4, 1);
+        var prepared = archiver.prepare(recovered, Fixtures.round(survivor, 0, 6), Fixtures.endlessLog(1));
+        archiver.collect(recovered, prepared);
+        assertReadable(archiver.committed(recovered, prepared.pointer()), start, 6, 1);
+        assertThat(store.keys("old/")).isEqualTo(inherited);
+    }
+
+    @Test
+    void restoreRefusesASourceThatIsAbsentOrHasLostItsManifest() throws IOException {
+        RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+        MemoryStore.Action restore = () -> archiver.prepare(restored, Fixtures.round(null, 0, 0), Fixtures.endlessLog(1));
+
+        assertThatThrownBy(restore::run).hasMessageContaining("does not exist");
+        store.delete(upload(null, 0, 2).key());
+        assertThatThrownBy(restore::run).isInstanceOf(DamagedObjectException.class);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {0, 1})
+    void snapshotKeepsThePointerBesideTheOtherState(long startOffset) throws IOException {
+        ManifestPointer older = upload(null, 0, 1);
+        ManifestPointer pointer = upload(older, startOffset, 2);
+        PartitionStateMachine machine = new PartitionStateMachine(Optional.empty(), 0).withManifest(older);
+        machine.apply(new Entry(1, 1, EntryType.DATA, Fixtures.at(2, Fixtures.batch(7, 0, "open", 1, 1))));
+        machine.apply(new Entry(2, 1, EntryType.MANIFEST, Payload.wrap(pointer.toBytes())));
+        byte[] bytes = machine.snapshot().toByteArray();
+        ProducerState state = ProducerState.fromBytes(bytes, Optional.empty());
+
+        assertThat(state.manifest()).isEqualTo(pointer);
+        assertThat(state.logStartOffset()).isEqualTo(startOffset);
+        assertThat(state.transactions().lastStableOffset(3)).isEqualTo(2);
+        assertThat(state.committedCopy().toBytes()).isEqualTo(bytes);
+    }
+
+    /** Runs complete rounds that each upload one record. */
+    private ManifestPointer upload(@Nullable ManifestPointer base, long startOffset, long endOffset) throws IOException {
+        UploadRound round = Fixtures.round(base, startOffset, base == null ? 0 : base.endOffset() + 1);
+        var prepared = archiver.prepare(PARTITION, round, Fixtures.endlessLog(1));
+        archiver.collect(PARTITION, prepared);
+        ManifestPointer pointer = prepared.pointer();
+        return pointer.endOffset() < endOffset ? upload(pointer, startOffset, endOffset) : pointer;
+    }
+
+    private void assertReadable(RemoteManifest manifest, long start, long end, int valueBytes) throws IOException {
+        assertThat(List.of(manifest.startOffset(), manifest.endOffset())).containsExactly(start, end);
+        for (long offset = start; offset < end; offset++) {
+            RemoteLog.Batches read = reader.read(manifest, offset, 1);
+            assertThat(read.slice()).isEqualTo(Fixtures.endlessLog(valueBytes).read(offset).slice());
+            assertThat(read.isAborted().test(read.slice().batches().get(0))).isEqualTo(offset % 3 == 0);
+            assertThat(reader.findTimestamp(manifest.objects(), offset, start, end))
+                    .contains(new OffsetAndTimestamp(offset, offset));
+        }
+    }
+}
