@@ -515,6 +515,12 @@ class AuthorizationTest {
     }
 
     @Test
+    void wireLogOfTheS3ClientCannotBeEnabled() throws Exception {
+        assertThat(admin.send("POST /api/v1/loggers", "{'logger':'org.apache.hc.client5','level':'DEBUG'}"))
+                .contains("stays off");
+    }
+
+    @Test
     void levelOfTheAuditLogCannotBeChanged() throws Exception {
         assertThat(admin.send("POST /api/v1/loggers", "{'logger':'millrace.audit','level':'OFF'}"))
                 .contains("cannot be changed");

@@ -1,4 +1,5 @@
 package io.millrace.store;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.StandardOpenOption;
@@ -177,9 +178,16 @@ final class DirectoryStore implements ObjectStore {
     private void forEachChild(String directory, KeyVisitor visitor) throws IOException {
         try (DirectoryStream<Path> children = Files.newDirectoryStream(pathOf(directory))) {
             for (Path child : children) {
-                if (!child.endsWith(TEMPORARY) && !child.endsWith("lost+found") && !Files.notExists(child)) {
-                    String suffix = Files.isDirectory(child, LinkOption.NOFOLLOW_LINKS) ? "/" : "";
-                    visitor.visit(directory + child.getFileName() + suffix);
+                String key = directory + child.getFileName();
+                BasicFileAttributes attributes;
+                try {
+                    attributes = Files.readAttributes(child, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+                } catch (IOException e) {
+                    requireMissing("list", key, e);
+                    continue;
+                }
+                if (!child.endsWith(TEMPORARY) && !child.endsWith("lost+found")) {
+                    visitor.visit(attributes.isDirectory() ? key + "/" : key);
                 }
             }
         } catch (DirectoryIteratorException e) {

@@ -1,4 +1,5 @@
 package io.millrace.broker.logging;
+import ch.qos.logback.classic.Level;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -14,7 +15,7 @@ class LogbackXmlTest {
     private final LoggerContext context = new LoggerContext();
 
     @Test
-    void akkaUnreachableWarningsAreSuppressed() throws Exception {
+    void akkaUnreachableWarningsAndTheS3ClientAreSuppressed() throws Exception {
         JoranConfigurator configurator = new JoranConfigurator();
         configurator.setContext(context);
         configurator.doConfigure(Objects.requireNonNull(Logging.class.getResource("/logback.xml")));
@@ -25,5 +26,9 @@ class LogbackXmlTest {
         assertThat(cluster.isWarnEnabled(unreachable)).isFalse();
         assertThat(cluster.isWarnEnabled(other)).isTrue();
         assertThat(cluster.isWarnEnabled()).isTrue();
+
+        context.getLogger("ROOT").setLevel(Level.TRACE);
+        assertThat(context.getLogger("org.apache.hc.client5.http.wire").isDebugEnabled()).isFalse();
+        assertThat(context.getLogger("software.amazon.awssdk.request").isDebugEnabled()).isFalse();
     }
 }

@@ -1,0 +1,62 @@
+package io.millrace.store;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Tag;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterAll;
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+import java.util.UUID;
+import org.junit.jupiter.api.condition.EnabledIf;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/** Tests the S3 store against SeaweedFS. */
+@Tag("slow")
+@EnabledIf("io.millrace.store.SeaweedServer#isInstalled")
+@SuppressWarnings("NullAway.Init") // Set before the tests.
+class S3StoreTest extends ObjectStoreContract {
+    private static SeaweedServer server;
+
+    S3StoreTest() throws IOException {
+        super(server.url("tests/" + UUID.randomUUID()));
+    }
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws IOException {
+        server = SeaweedServer.start(directory);
+    }
+
+    @AfterAll
+    static void stop() {
+        server.close();
+    }
+
+    @Test
+    void listingContinuesAfterItsFirstPageIsDeleted() throws IOException {
+        for (int i = 0; i < 1_005; i++) {
+            store.put("many/" + i % 3 + "/" + i, BYTES, 0);
+        }
+        assertThat(keys("many/")).hasSize(1_005);
+
+        store.forEachKey("many/", store::delete);
+
+        assertThat(keys("many/")).isEmpty();
+    }
+
+    @Test
+    void missingBucketIsAnOutage() throws IOException {
+        try (ObjectStore other = ObjectStores.open(server.url("").replace("millrace", "absent"))) {
+            assertOutage(() -> other.get("a", 0, 1), "create the bucket");
+        }
+    }
+
+    @Test
+    void wrongSecretIsAnOutage() {
+        String secret = System.setProperty("aws.secretAccessKey", "wrong");
+        try {
+            assertOutage(() -> store.get("a", 0, 1), "check the credentials");
+        } finally {
+            System.setProperty("aws.secretAccessKey", secret);
+        }
+    }
+}
