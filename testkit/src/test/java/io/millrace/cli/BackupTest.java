@@ -251,6 +251,28 @@ class BackupTest {
     }
 
     @Test
+    void pruneKeepsTheNumbersAndTheRecordsOfLaterPoints() {
+        from.admin().createTopic("pruned", 1, 1);
+        send(from, record("pruned", "a"));
+        create();
+        create();
+        String prune = "backup prune --from " + directory.toUri();
+
+        cli(2, prune);
+        cli(2, prune + " --keep 0");
+        cli(2, prune + " --older-than 30");
+        assertThat(cli(0, prune + " --older-than 1d")).contains("deleted 0 restore points");
+        assertThat(cli(0, prune + " --keep 1 --dry-run")).contains("would delete 1 restore point");
+        assertThat(cli(0, prune + " --older-than 1ms")).contains("deleted 1 restore point");
+
+        assertThat(create()).contains("point 3", "copied 0 records");
+        assertThat(cli(0, "backup list --from " + directory)).startsWith("restore point 2").hasLineCount(2);
+        assertThat(restore(1, "--point 1")).contains("points 2 to 3");
+        restore(0, "--topic pruned --point 2");
+        assertThat(read(to, "pruned", 0)).isEqualTo(read(from, "pruned", 0));
+    }
+
+    @Test
     void damageToAnyFileFailsTheRestoreUntilItIsRepaired() throws IOException {
         from.admin().createTopic("damaged", 1, 1);
         send(from, record("damaged", "a"));
@@ -316,6 +338,7 @@ class BackupTest {
                 .contains("is not empty");
         try (var file = FileChannel.open(directory.resolve("lock"), StandardOpenOption.WRITE)) {
             file.lock();
+assertThat(cli(1, "backup prune --keep 1 --from " + directory)).contains("is writing to");
             assertThat(cli(source, 1, "backup create --to " + directory)).contains("is writing to");
         }
     }

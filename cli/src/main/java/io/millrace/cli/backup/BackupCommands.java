@@ -1,4 +1,6 @@
 package io.millrace.cli.backup;
+import java.util.OptionalLong;
+import java.io.Closeable;
 
 import io.millrace.cli.backup.Manifest.Chunk;
 import io.millrace.cli.backup.Manifest.RestorePoint;
@@ -13,7 +15,6 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -34,11 +35,15 @@ import picocli.CommandLine.Option;
         synopsisSubcommandLabel = "COMMAND",
         description = "Back up a running cluster, and restore it.")
 public final class BackupCommands extends CommandGroup {
+    private static final String LOCATION = "Backup directory, file:///directory or s3://bucket/prefix.";
+
     public static CommandLine commandLine(Console console) {
         return new CommandLine(new BackupCommands())
                 .addSubcommand(new Create(console))
-                .addSubcommand(new Verify(console))
-                .addSubcommand(new Restore(console));
+                .addSubcommand(new ListPoints(console))
+.addSubcommand(new Verify(console))
+                .addSubcommand(new Restore(console))
+.addSubcommand(new Prune(console));
     }
 
     /** A command that copies records. */
@@ -70,11 +75,11 @@ public final class BackupCommands extends CommandGroup {
             name = "create",
             mixinStandardHelpOptions = true,
             description =
-                    "Add a restore point to a directory. Copies only new records, and resumes an interrupted run.")
+                    "Add a restore point to a backup. Copies only new records, and resumes an interrupted run.")
     static final class Create extends TransferCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Option(names = "--to", required = true, paramLabel = "DIR", description = "Backup directory.")
-        private Path path;
+        @Option(names = "--to", required = true, paramLabel = "DIR|URL", description = LOCATION)
+        private String location;
 
         @Option(
                 names = "--transaction-wait",
@@ -89,12 +94,12 @@ public final class BackupCommands extends CommandGroup {
 
         @Override
         void transfer(MillraceClient client, TransferProgress progress) {
-            try {
-                int point = new BackupRun(client, new BackupDirectory(path), console, progress, transactionWait).run();
+            try (BackupDirectory directory = BackupDirectory.at(location)) {
+int point = new BackupRun(client, directory, console, progress, transactionWait).run();
                 console.report(
-                        "created restore point " + point + " in " + path + "; copied " + progress.total() + "\n");
+                        "created restore point " + point + " in " + directory.url() + "; copied " + progress.total() + "\n");
             } catch (IOException e) {
-                throw new CliException("cannot write the backup in " + path + ": " + reason(e)
+                throw new CliException("cannot write the backup: " + reason(e)
                         + ". Earlier restore points are unchanged. Fix the cause, and repeat the command to resume");
             }
         }
@@ -103,19 +108,15 @@ public final class BackupCommands extends CommandGroup {
     /** The options that select a restore point. */
     static final class Source {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Option(names = "--from", required = true, paramLabel = "DIR", description = "Backup directory.")
-        private Path path;
+        @Option(names = "--from", required = true, paramLabel = "DIR|URL", description = LOCATION)
+        private String location;
 
         @Option(names = "--point", paramLabel = "N", description = "Restore point, from 1. Default: the latest.")
         private @Nullable Integer point;
 
-        BackupDirectory directory() {
-            return new BackupDirectory(path);
-        }
-
-        RestorePoint open(Console console) throws IOException {
-            Manifest manifest = directory().readManifest();
-            int latest = manifest.points().size();
+        RestorePoint open(BackupDirectory directory, Console console) throws IOException {
+            Manifest manifest = directory.readManifest();
+            int latest = manifest.latest();
             int number = point == null ? latest : point;
             if (latest == 0) {
                 throw new CliException("the backup is incomplete; finish it with `millrace backup create`");
@@ -123,10 +124,10 @@ public final class BackupCommands extends CommandGroup {
                 throw new CliException(
                         "the latest run is incomplete; finish it with `millrace backup create`, or use the last complete one with --point "
                                 + latest);
-            } else if (number < 1 || number > latest) {
-                throw new CliException("--point is " + number + ", but the backup has the points 1 to " + latest);
+            } else if (number <= manifest.pruned() || number > latest) {
+                throw new CliException("--point is " + number + ", but the backup has the points " + (manifest.pruned() + 1) + " to " + latest);
             }
-            RestorePoint found = directory().readPoint(manifest.points().get(number - 1));
+            RestorePoint found = directory.readPoint(manifest.point(number));
             console.report("restore point " + number + " of " + latest + ", from cluster " + manifest.clusterId()
                     + " at " + Instant.ofEpochMilli(found.startedMillis()) + "\n");
             console.warn(found.warnings());
@@ -134,12 +135,12 @@ public final class BackupCommands extends CommandGroup {
         }
 
         /** Checks the hashes of the topic's files, and returns the number of records in them. */
-        long verify(SavedTopic topic) throws IOException {
+        long verify(BackupDirectory directory, SavedTopic topic) throws IOException {
             long records = 0;
             for (SavedLog log : topic.partitions()) {
                 for (Chunk chunk : log.chunks()) {
                     try {
-                        directory().verify(chunk.file());
+                        directory.verify(chunk.file());
                     } catch (CliException e) {
                         throw new CliException("topic " + topic.name() + ": " + e.getMessage());
                     }
@@ -149,9 +150,7 @@ public final class BackupCommands extends CommandGroup {
             return records;
         }
 
-        CliException unreadable(IOException e) {
-            return new CliException("cannot read the backup in " + path + ": " + reason(e));
-        }
+        
     }
 
     @Command(
@@ -170,15 +169,15 @@ public final class BackupCommands extends CommandGroup {
 
         @Override
         public void run() {
-            try {
-                RestorePoint point = source.open(console);
-                source.directory().verify(point.state());
+            try (BackupDirectory directory = BackupDirectory.at(source.location)) {
+RestorePoint point = source.open(directory, console);
+                directory.verify(point.state());
                 for (SavedTopic topic : point.topics()) {
-                    console.report(topic.name() + ": " + Text.records(source.verify(topic)) + "\n");
+                    console.report(topic.name() + ": " + Text.records(source.verify(directory, topic)) + "\n");
                 }
                 console.report("the restore point is intact\n");
             } catch (IOException e) {
-                throw source.unreadable(e);
+                throw unreadable(e);
             }
         }
     }
@@ -241,8 +240,8 @@ public final class BackupCommands extends CommandGroup {
             var options = new RestoreRun.Options(
                     names.isEmpty(), names.isEmpty() && !skipSecurity, untilMillis, replicationFactor, applyRetention);
 
-            try {
-                RestorePoint point = source.open(console);
+            try (BackupDirectory directory = BackupDirectory.at(source.location)) {
+RestorePoint point = source.open(directory, console);
                 List<SavedTopic> topics = names.isEmpty()
                         ? point.topics()
                         : names.stream().map(name -> find(point, name)).toList();
@@ -250,7 +249,7 @@ public final class BackupCommands extends CommandGroup {
                                 point.startedMillis(), point.state().sha256(), new TreeSet<>(names), untilMillis)
                         .toString();
                 RestoreRun restore = new RestoreRun(
-                        client, source.directory(), console, progress, options, new RestoreJournal(client, identity));
+                        client, directory, console, progress, options, new RestoreJournal(client, identity));
                 restore.check(topics, point.state());
                 if (until != null) {
                     console.warn(
@@ -261,7 +260,7 @@ public final class BackupCommands extends CommandGroup {
                 console.report("restored " + Text.count(topics.size(), "topic", "topics") + " with " + progress.total()
                         + "\n");
             } catch (IOException e) {
-                throw source.unreadable(e);
+                throw unreadable(e);
             }
         }
 
@@ -272,6 +271,92 @@ public final class BackupCommands extends CommandGroup {
                     .orElseThrow(() -> new CliException("the restore point has no topic " + name
                             + "; if it was deleted, choose an earlier --point"));
         }
+    }
+
+    @Command(name = "list", mixinStandardHelpOptions = true, description = "List the restore points. Needs no cluster.")
+    static final class ListPoints implements Runnable {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Option(names = "--from", required = true, paramLabel = "DIR|URL", description = LOCATION)
+        private String location;
+
+        private final Console console;
+
+        ListPoints(Console console) {
+            this.console = console;
+        }
+
+        @Override
+        public void run() {
+            try (BackupDirectory directory = BackupDirectory.at(location)) {
+                Manifest manifest = directory.readManifest();
+                for (int number = manifest.pruned() + 1; number <= manifest.latest(); number++) {
+                    RestorePoint point = directory.readPoint(manifest.point(number));
+                    console.print("restore point " + number + " at " + Instant.ofEpochMilli(point.startedMillis())
+                            + ": " + Text.count(point.topics().size(), "topic", "topics") + "\n");
+                }
+                console.warn(manifest.unfinished() ? List.of("the latest run is incomplete") : List.of());
+            } catch (IOException e) {
+                throw unreadable(e);
+            }
+        }
+    }
+
+    @Command(name = "prune", mixinStandardHelpOptions = true,
+            description = "Delete old restore points and unused files. Keeps the latest point. Needs no cluster.")
+    static final class Prune implements Runnable {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Option(names = "--from", required = true, paramLabel = "DIR|URL", description = LOCATION)
+        private String location;
+
+        @Option(names = "--keep", paramLabel = "N", description = "Keep the N latest points, whatever their age.")
+        private @Nullable Integer keep;
+
+        @Option(names = "--older-than", converter = ConnectionOptions.DurationConverter.class, paramLabel = "TIME",
+                description = "Delete only points that are older than this, such as 30d.")
+        private @Nullable Duration age;
+
+        @Option(names = "--dry-run", description = "Only report what would be deleted.")
+        private boolean dryRun;
+
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @CommandLine.Spec
+        private CommandLine.Model.CommandSpec spec;
+
+        private final Console console;
+
+        Prune(Console console) {
+            this.console = console;
+        }
+
+        @Override
+        public void run() {
+            if (keep == null ? age == null : keep < 1) {
+                throw new CommandLine.ParameterException(spec.commandLine(), "expected a positive --keep, --older-than, or both");
+            } else if (age != null && spec.findOption("--older-than").originalStringValues().get(0).matches("\\d+")) {
+                // Other options read a plain number as seconds. Here, that mistake would delete backups.
+                throw new CommandLine.ParameterException(spec.commandLine(), "--older-than needs a unit, such as 30d");
+            }
+            OptionalLong before = age == null ? OptionalLong.empty() : OptionalLong.of(System.currentTimeMillis() - age.toMillis());
+            try (BackupDirectory directory = BackupDirectory.at(location)) {
+                directory.readManifest(); // Leaves no lock in a directory that is not a backup.
+                Closeable lock = dryRun ? () -> {} : directory.lock();
+                try (lock) {
+                    PrunePlan plan = PrunePlan.of(directory, keep == null ? 1 : keep, before);
+                    if (!dryRun) {
+                        plan.apply(directory);
+                    }
+                    console.report((dryRun ? "would delete " : "deleted ") + Text.count(plan.points(), "restore point", "restore points")
+                            + " and " + Text.count(plan.garbage().size(), "file", "files") + ", leaving "
+                            + Text.count(plan.remaining().points().size(), "point", "points") + "\n");
+                }
+            } catch (IOException e) {
+                throw new CliException("cannot prune the backup: " + reason(e) + ". Fix the cause, and repeat it");
+            }
+        }
+    }
+
+    private static CliException unreadable(IOException e) {
+        return new CliException("cannot read the backup: " + reason(e));
     }
 
     /** The message of most subclasses is only a path. */

@@ -1,4 +1,17 @@
 package io.millrace.cli.backup;
+import java.util.ArrayDeque;
+import java.util.List;
+import io.millrace.store.MissingObjectException;
+import java.util.Deque;
+import java.util.regex.Pattern;
+import java.util.Optional;
+import java.io.ByteArrayOutputStream;
+import io.millrace.store.ObjectStore;
+import java.util.regex.Matcher;
+import java.util.ArrayList;
+import java.util.HashSet;
+import io.millrace.store.ObjectStores;
+import java.io.ByteArrayInputStream;
 
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -15,106 +28,99 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import java.util.zip.Deflater;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * The files of a backup. A file is fsynced and renamed before anything refers to it, and no finished file is deleted.
- * Readers therefore need no lock. Not thread-safe.
+ * The files of a backup in an object store. A file is durable before anything refers to it, and is deleted only after
+ * nothing does. Readers therefore need no lock. Not thread-safe.
  */
-final class BackupDirectory {
-    private static final String HEADER = "millrace-backup 1 ";
+final class BackupDirectory implements Closeable {
+    /** The largest object that is written, and the largest range that is read. Format 1 has larger objects. */
+    static final int PART_BYTES = 16 << 20;
+
+    private static final String MANIFEST = "manifest";
+    private static final Pattern HEADER = Pattern.compile("millrace-backup [12] (.*)");
     private static final int BUFFER_BYTES = 64 << 10;
     private static final ObjectMapper JSON =
             JsonMapper.builder().disable(MapperFeature.AUTO_DETECT_IS_GETTERS).build();
 
-    private final Path root;
+    private final ObjectStore store;
+    private final BackupLock lock;
 
-    BackupDirectory(Path root) {
-        this.root = root.toAbsolutePath();
+    BackupDirectory(ObjectStore store) {
+        this.store = store;
+        this.lock = new BackupLock(store, System::currentTimeMillis);
     }
 
-    /** Creates the directory if necessary, and excludes other writers until the result is closed. */
-    Closeable lock() throws IOException {
-        if (!Files.isDirectory(root)) {
-            Files.createDirectories(root, permissions("rwx------"));
-            fsync(root.resolve(".."));
-        }
-        try (Stream<Path> files = Files.list(root)) {
-            Set<String> harmless = Set.of("lock", "manifest.tmp", "lost+found");
-            if (!hasManifest() && files.anyMatch(file -> !harmless.contains(String.valueOf(file.getFileName())))) {
-                throw new CliException(root + " is not empty and has no backup manifest; use an empty directory");
-            }
-        }
-        FileChannel channel = FileChannel.open(
-                root.resolve("lock"),
-                Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE),
-                permissions("rw-------"));
-        if (!tryLock(channel)) {
-            channel.close();
-            throw new CliException("another `millrace backup create` is writing to " + root + "; wait until it ends");
-        }
-        return channel;
-    }
-
-    private static boolean tryLock(FileChannel channel) throws IOException {
+    /** @param location a path, or the URL of an object store */
+    static BackupDirectory at(String location) {
         try {
-            return channel.tryLock() != null;
-        } catch (OverlappingFileLockException e) {
-            return false;
+            boolean isUrl = location.matches("\\w+:/.*");
+            return new BackupDirectory(ObjectStores.open(isUrl ? location : Path.of(location).toUri().toString()));
+        } catch (IllegalArgumentException e) {
+            throw new CliException(String.valueOf(e.getMessage()));
         }
     }
 
-    boolean hasManifest() {
-        return Files.exists(root.resolve("manifest"));
+    String url() {
+        return store.urlOf("");
+    }
+
+    /** Creates the directory if necessary, and checks that it is writable and has no other use. */
+    void prepare() throws IOException {
+        ObjectStores.check(store, "");
+        if (!hasManifest()) {
+            store.forEachKey("", key -> {
+                if (!key.matches("lock|manifest\\.tmp|(locks|probe~)/.*")) {
+                    throw new CliException(url() + " is not empty and has no backup manifest; use an empty directory");
+                }
+            });
+        }
+    }
+
+    /** Excludes other writers until the result is closed. */
+    Closeable lock() throws IOException {
+        return lock.acquire();
+    }
+
+    boolean hasManifest() throws IOException {
+        return find(MANIFEST, 0, 1).isPresent();
     }
 
     Manifest readManifest() throws IOException {
-        if (!hasManifest()) {
-            throw new CliException(root + " is not a backup: it has no manifest");
-        }
-        Path path = root.resolve("manifest");
-        String[] parts = Bytes.wrap(Files.readAllBytes(path)).toUtf8().split("\n", 2);
-        if (!parts[0].startsWith(HEADER)) {
-            throw damaged(path, "has an unknown format, or a later version of Millrace has written it");
-        } else if (parts.length < 2 || !parts[0].equals(headerOf(parts[1]))) {
-            throw damaged(path, "has a wrong checksum");
+        byte[] bytes = find(MANIFEST, 0, Integer.MAX_VALUE)
+                .orElseThrow(() -> new CliException(url() + " is not a backup: it has no manifest"));
+        String[] parts = Bytes.wrap(bytes).toUtf8().split("\n", 2);
+        Matcher header = HEADER.matcher(parts[0]);
+        if (!header.matches()) {
+            throw damaged(MANIFEST, "has an unknown format, or a later version of Millrace has written it");
+        } else if (parts.length < 2 || !header.group(1).equals(hashOf(parts[1].getBytes(StandardCharsets.UTF_8)))) {
+            throw damaged(MANIFEST, "has a wrong checksum");
         }
         return JSON.readValue(parts[1], Manifest.class);
     }
 
     void replaceManifest(Manifest manifest) throws IOException {
         String json = JSON.writeValueAsString(manifest) + "\n";
-        try (TemporaryFile file = new TemporaryFile("manifest")) {
-            Channels.newOutputStream(file.channel)
-                    .write((headerOf(json) + "\n" + json).getBytes(StandardCharsets.UTF_8));
-            file.moveTo(root, "manifest");
-        }
+        String header = "millrace-backup 2 " + hashOf(json.getBytes(StandardCharsets.UTF_8));
+        put(MANIFEST, (header + "\n" + json).getBytes(StandardCharsets.UTF_8));
     }
 
-    private static String headerOf(String json) {
-        return HEADER + HexFormat.of().formatHex(Sha256.newDigest().digest(json.getBytes(StandardCharsets.UTF_8)));
+    private static String hashOf(byte[] bytes) {
+        return HexFormat.of().formatHex(Sha256.newDigest().digest(bytes));
     }
 
     StoredFile write(RestorePoint point) throws IOException {
-        try (Output file = create("point")) {
+        try (Output file = create()) {
             file.stream.write(JSON.writeValueAsBytes(point));
             return file.finish();
         }
@@ -126,7 +132,7 @@ final class BackupDirectory {
         }
     }
 
-    /** Checks a file's hash, and then passes its messages to the action one at a time. */
+    /** Passes a file's verified messages to the action one at a time. */
     <T> void read(StoredFile file, Parser<T> parser, Consumer<T> action) throws IOException {
         try (InputStream in = open(file)) {
             for (T next = parser.parseDelimitedFrom(in); next != null; next = parser.parseDelimitedFrom(in)) {
@@ -136,73 +142,169 @@ final class BackupDirectory {
     }
 
     /** Returns whether the file exists with the right size. */
-    boolean has(StoredFile file) {
-        return pathOf(file).toFile().length() == file.sizeBytes();
+    boolean has(StoredFile file) throws IOException {
+        for (StoredFile object : file.objects()) {
+            if (find(object.key(), object.sizeBytes() - 1, 2).filter(tail -> tail.length == 1).isEmpty()) {
+                return false;
+            }
+        }
+        return true;
     }
 
     void verify(StoredFile file) throws IOException {
-        Path path = pathOf(file);
+        for (StoredFile object : file.objects()) {
+            verifyObject(object);
+        }
+    }
+
+    /** Returns the object's last range, so that an object with only one is not downloaded twice. */
+    private byte[] verifyObject(StoredFile object) throws IOException {
         MessageDigest digest = Sha256.newDigest();
-        if (Files.notExists(path)) {
-            throw damaged(path, "is missing");
+        byte[] range = {};
+        for (long position = 0; position < object.sizeBytes(); position += PART_BYTES) {
+            range = rangeOf(object, position);
+            digest.update(range);
         }
-        Files.copy(path, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
-        if (!HexFormat.of().formatHex(digest.digest()).equals(file.sha256())) {
-            throw damaged(path, "has a wrong checksum");
+        if (!HexFormat.of().formatHex(digest.digest()).equals(object.sha256())) {
+            throw damaged(object.key(), "has a wrong checksum");
         }
+        return range;
+    }
+
+    private byte[] rangeOf(StoredFile object, long position) throws IOException {
+        return find(object.key(), position, PART_BYTES).orElseThrow(() -> damaged(object.key(), "is missing"));
     }
 
     private InputStream open(StoredFile file) throws IOException {
-        verify(file);
-        return new BufferedInputStream(
-                new GZIPInputStream(Files.newInputStream(pathOf(file)), BUFFER_BYTES), BUFFER_BYTES);
+        return new BufferedInputStream(new GZIPInputStream(new Input(file), BUFFER_BYTES), BUFFER_BYTES);
     }
 
-    private Path pathOf(StoredFile file) {
-        return root.resolve("data").resolve(file.sha256() + ".gz");
+    /** Returns the keys of all objects with data, including those of interrupted runs. */
+    Set<String> dataKeys() throws IOException {
+        Set<String> keys = new HashSet<>();
+        store.forEachKey("data/", keys::add);
+        keys.removeIf(key -> !key.matches("data/[0-9a-f]{64}\\.gz"));
+        return keys;
     }
 
-    private static CliException damaged(Path path, String problem) {
-        return new CliException("the backup is damaged: " + path + " " + problem + "; use another copy or backup");
+    void delete(String key) throws IOException {
+        lock.renew();
+        store.delete(key);
     }
 
-    /** @param kind names the temporary file, so only one file of each kind may be open */
-    Output create(String kind) throws IOException {
-        return new Output(new TemporaryFile(kind));
+    private void put(String key, byte[] bytes) throws IOException {
+        lock.renew();
+        store.put(key, bytes, bytes.length);
     }
 
-    /** A compressed file in progress. It is deleted if it is closed before {@link #finish}. */
+    private Optional<byte[]> find(String key, long position, int lengthMax) throws IOException {
+        lock.renew();
+        try {
+            return Optional.of(store.get(key, position, lengthMax));
+        } catch (MissingObjectException e) {
+            return Optional.empty();
+        }
+    }
+
+    private CliException damaged(String key, String problem) {
+        return new CliException("the backup is damaged: " + store.urlOf(key) + " " + problem + "; use another copy or backup");
+    }
+
+    Output create() throws IOException {
+        return new Output();
+    }
+
+    @Override
+    public void close() throws IOException {
+        store.close();
+    }
+
+    /** The compressed bytes of a file. Each object is verified before any of its bytes is returned. */
+    private final class Input extends InputStream {
+        private final Deque<StoredFile> objects;
+        private InputStream range = InputStream.nullInputStream();
+        private long position;
+
+        Input(StoredFile file) {
+            objects = new ArrayDeque<>(file.objects());
+        }
+
+        @Override
+        public int read() throws IOException {
+            return current().read();
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            return current().read(bytes, offset, length);
+        }
+
+        private InputStream current() throws IOException {
+            if (range.available() == 0 && !objects.isEmpty()) {
+                StoredFile object = objects.element();
+                byte[] verified = position == 0 ? verifyObject(object) : new byte[0];
+                range = new ByteArrayInputStream(object.sizeBytes() <= PART_BYTES ? verified : rangeOf(object, position));
+                position += PART_BYTES;
+                if (position >= object.sizeBytes()) {
+                    objects.remove();
+                    position = 0;
+                }
+            }
+            return range;
+        }
+    }
+
+    /** A compressed file in progress. Without {@link #finish}, its uploaded parts remain until the next prune. */
     final class Output implements Closeable {
         final OutputStream stream;
-        private final TemporaryFile file;
+        private final PartWriter writer = new PartWriter();
         private final MessageDigest digest = Sha256.newDigest();
         private final FastGzip gzip;
 
-        private Output(TemporaryFile file) throws IOException {
-            this.file = file;
-            this.gzip = new FastGzip(
-                    new BufferedOutputStream(new DigestOutputStream(Channels.newOutputStream(file.channel), digest)));
+        private Output() throws IOException {
+            this.gzip = new FastGzip(new DigestOutputStream(writer, digest));
             this.stream = new BufferedOutputStream(gzip, BUFFER_BYTES);
         }
 
         StoredFile finish() throws IOException {
             stream.flush();
             gzip.finish();
-            gzip.flush();
-            StoredFile stored = new StoredFile(HexFormat.of().formatHex(digest.digest()), file.channel.size());
-            Path data = root.resolve("data");
-            if (!Files.isDirectory(data)) {
-                Files.createDirectory(data, permissions("rwx------"));
-                fsync(root);
-            }
-            file.moveTo(data, stored.sha256() + ".gz");
-            return stored;
+            writer.upload();
+            List<StoredFile> parts = writer.parts;
+            long size = parts.stream().mapToLong(StoredFile::sizeBytes).sum();
+            return new StoredFile(HexFormat.of().formatHex(digest.digest()), size, parts.size() > 1 ? parts : null);
         }
 
         @Override
-        public void close() throws IOException {
+        public void close() {
             gzip.release();
-            file.close();
+        }
+    }
+
+    /** A stream that is stored as a series of objects. No single write may exceed {@link #PART_BYTES}. */
+    private final class PartWriter extends OutputStream {
+        final List<StoredFile> parts = new ArrayList<>();
+        private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
+
+        @Override
+        public void write(int value) throws IOException {
+            write(new byte[] {(byte) value});
+        }
+
+        @Override
+        public void write(byte[] bytes, int offset, int length) throws IOException {
+            if (buffer.size() + length > PART_BYTES) {
+                upload();
+            }
+            buffer.write(bytes, offset, length);
+        }
+
+        void upload() throws IOException {
+            byte[] bytes = buffer.toByteArray();
+            StoredFile part = new StoredFile(hashOf(bytes), bytes.length, null);
+            put(part.key(), bytes);
+            parts.add(part);
+            buffer.reset();
         }
     }
 
@@ -215,39 +317,5 @@ final class BackupDirectory {
         void release() {
             def.end();
         }
-    }
-
-    private final class TemporaryFile implements Closeable {
-        final FileChannel channel;
-        private final Path path;
-
-        TemporaryFile(String kind) throws IOException {
-            path = root.resolve(kind + ".tmp");
-            Files.deleteIfExists(path);
-            channel = FileChannel.open(
-                    path, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), permissions("rw-------"));
-        }
-
-        void moveTo(Path directory, String name) throws IOException {
-            channel.force(true);
-            Files.move(path, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-            fsync(directory);
-        }
-
-        @Override
-        public void close() throws IOException {
-            channel.close();
-            Files.deleteIfExists(path);
-        }
-    }
-
-    private static void fsync(Path directory) throws IOException {
-        try (FileChannel channel = FileChannel.open(directory)) {
-            channel.force(true);
-        }
-    }
-
-    private static FileAttribute<?> permissions(String text) {
-        return PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(text));
     }
 }

@@ -43,6 +43,7 @@ final class BackupRun {
     private final Map<UUID, SavedTopic> reusable = new LinkedHashMap<>();
     private final List<StoredFile> points = new ArrayList<>();
     private final String clusterId;
+    private int pruned;
     private long checkpointNanos;
 
     BackupRun(
@@ -65,6 +66,7 @@ final class BackupRun {
 
     /** Adds a restore point, and returns its number. */
     int run() throws IOException {
+        directory.prepare();
         Closeable lock = directory.lock();
         try (lock) {
             if (directory.hasManifest()) {
@@ -73,7 +75,7 @@ final class BackupRun {
             checkpoint(true);
             points.add(directory.write(capture()));
             checkpoint(false);
-            return points.size();
+            return pruned + points.size();
         }
     }
 
@@ -82,6 +84,7 @@ final class BackupRun {
             throw new CliException("the directory has a backup of cluster " + manifest.clusterId()
                     + ", but this is cluster " + clusterId + "; use another directory");
         }
+        pruned = manifest.pruned();
         points.addAll(manifest.points());
         manifest.copied().forEach(topic -> reusable.put(topic.uuid(), topic));
     }
@@ -89,7 +92,7 @@ final class BackupRun {
     private RestorePoint capture() throws IOException {
         Map<String, UUID> before = new HashMap<>();
         client.admin().listTopics(false).forEach(topic -> before.put(topic.name(), topic.uuid()));
-        try (BackupDirectory.Output state = directory.create("state")) {
+        try (BackupDirectory.Output state = directory.create()) {
             saveState(state.stream);
             List<TopicDescription> topics = client.admin().listTopics(false);
             topics.forEach(topic -> requireSame(topic, before.getOrDefault(topic.name(), topic.uuid())));
@@ -191,7 +194,7 @@ final class BackupRun {
     }
 
     private void checkpoint(boolean unfinished) throws IOException {
-        directory.replaceManifest(new Manifest(clusterId, points, List.copyOf(reusable.values()), unfinished));
+        directory.replaceManifest(new Manifest(clusterId, points, pruned, List.copyOf(reusable.values()), unfinished));
         checkpointNanos = System.nanoTime();
     }
 }

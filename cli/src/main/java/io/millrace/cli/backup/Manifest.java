@@ -1,4 +1,6 @@
 package io.millrace.cli.backup;
+import org.jspecify.annotations.Nullable;
+import com.fasterxml.jackson.annotation.JsonInclude;
 
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
@@ -11,12 +13,34 @@ import java.util.UUID;
  * format.
  *
  * @param points the files of the restore points, oldest first
+ * @param pruned the number of earlier restore points that have been deleted
  * @param copied the records that the next run can reuse, including those of an unfinished run
  * @param unfinished whether a run has started after the last restore point
  */
-record Manifest(String clusterId, List<StoredFile> points, List<SavedTopic> copied, boolean unfinished) {
-    /** An immutable file, which is named after the hash of its compressed content. */
-    record StoredFile(String sha256, long sizeBytes) {}
+record Manifest(String clusterId, List<StoredFile> points, int pruned, List<SavedTopic> copied, boolean unfinished) {
+    /** Returns the number of the latest restore point, or 0. */
+    int latest() {
+        return pruned + points.size();
+    }
+
+    StoredFile point(int number) {
+        return points.get(number - pruned - 1);
+    }
+
+    /**
+     * An immutable file, which is named after the hash of its compressed content.
+     *
+     * @param parts the pieces of a file that is too large for one object
+     */
+    record StoredFile(String sha256, long sizeBytes, @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<StoredFile> parts) {
+        List<StoredFile> objects() {
+            return parts == null ? List.of(this) : parts;
+        }
+
+        String key() {
+            return "data/" + sha256 + ".gz";
+        }
+    }
 
     /** The result of a complete run. {@code state} holds length-delimited {@code StateEntry} messages. */
     record RestorePoint(long startedMillis, StoredFile state, List<SavedTopic> topics, List<String> warnings) {}

@@ -64,13 +64,13 @@ final class PartitionCopy {
     }
 
     /** Reuses an earlier copy, unless the log has changed in a way that appending cannot express. */
-    void continueFrom(SavedLog earlier) {
+    void continueFrom(SavedLog earlier) throws IOException {
         List<Chunk> retained = earlier.chunks().stream()
                 .filter(chunk -> chunk.lastOffset() >= start)
                 .toList();
         if (earlier.end() < start) {
             warnDeleted(earlier.end(), start);
-        } else if (!retained.stream().map(Chunk::file).allMatch(context.directory()::has)) {
+        } else if (!areStored(retained)) {
             warn("is copied again, because files of earlier restore points are missing or truncated");
         } else if (earlier.start() > start
                 || earlier.end() > end
@@ -81,6 +81,15 @@ final class PartitionCopy {
             position = earlier.end();
             currentAtMillis = earlier.currentAtMillis();
         }
+    }
+
+    private boolean areStored(List<Chunk> retained) throws IOException {
+        for (Chunk chunk : retained) {
+            if (!context.directory().has(chunk.file())) {
+                return false;
+            }
+        }
+        return true;
     }
 
     private boolean matchesLog(Chunk last) {
@@ -113,7 +122,7 @@ final class PartitionCopy {
         long records = 0;
         long bytes = 0;
         StoredRecord last = null;
-        try (BackupDirectory.Output file = context.directory().create("chunk")) {
+        try (BackupDirectory.Output file = context.directory().create()) {
             while (!isDone() && bytes < CHUNK_BYTES && System.nanoTime() - startedNanos < CHUNK_NANOS) {
                 FetchedRecords fetched = fetch(position).orElse(null);
                 if (fetched == null || fetched.nextOffset() <= position) {

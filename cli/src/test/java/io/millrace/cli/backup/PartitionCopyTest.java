@@ -42,7 +42,7 @@ class PartitionCopyTest implements PartitionReader {
     private long nowMillis;
 
     PartitionCopyTest(@TempDir Path path) {
-        directory = new BackupDirectory(path);
+        directory = BackupDirectory.at(path.toString());
     }
 
     @Test
