@@ -1,4 +1,5 @@
 package io.millrace.samples;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
@@ -13,15 +14,18 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
+
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs every sample. Each sample checks its own results and throws if they are wrong. */
 @Timeout(300)
-@ExtendWith(MillraceExtension.class)
 @Tag("slow")
 class SamplesTest {
+    @RegisterExtension
+    static final MillraceExtension CLUSTER = new MillraceExtension(
+            1, Map.of("millrace.remote-storage.url", Path.of("target/sample-store").toUri().toString()));
+
     static List<String> samples() throws IOException {
         Path root = Path.of("src/main/java/io/millrace/samples");
         try (Stream<Path> sources = Files.walk(root)) {

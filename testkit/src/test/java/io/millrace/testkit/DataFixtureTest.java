@@ -1,4 +1,7 @@
 package io.millrace.testkit;
+import java.util.HashMap;
+import org.junit.jupiter.api.io.TempDir;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -49,6 +52,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(120)
 class DataFixtureTest {
     private static final TopicPartition ORDERS = new TopicPartition("orders", 0);
+    private static final String STORE_URL = "millrace.remote-storage.url";
     private static final long TIMESTAMP_MILLIS = 1_700_000_000_000L;
     private static final Duration POLL = Duration.ofMillis(100);
     private static final Map<String, String> SETTINGS =
@@ -60,10 +64,13 @@ class DataFixtureTest {
 
     @ParameterizedTest
     @MethodSource("levels")
-    void fixtureKeepsItsContents(int level) throws IOException {
-        try (EmbeddedCluster cluster = EmbeddedCluster.stopped(Map.of());
+    void fixtureKeepsItsContents(int level, @TempDir Path store) throws IOException {
+        try (EmbeddedCluster cluster = EmbeddedCluster.stopped(Map.of(STORE_URL, store.toUri().toString()));
                 MillraceClient client = cluster.client()) {
             unzip(fixture(level), cluster.dataDirectory(1));
+            if (level >= FeatureRange.TIERED_STORAGE) {
+                unzip(storeFixture(level), store);
+            }
             cluster.startBroker(1);
 
             assertThat(client.admin().describeFeatures().level()).isEqualTo(level);
@@ -76,6 +83,7 @@ class DataFixtureTest {
                         transaction.send(record("orders", "eu", "new")).join());
             }
             assertThat(read(client, "routed", 3)).containsExactly("0:a", "1:c", "2:new");
+            checkTiering(client, level);
         }
     }
 
@@ -94,6 +102,22 @@ class DataFixtureTest {
         assertThat(client.admin().listTransactions())
                 .extracting(TransactionDescription::transactionalId)
                 .containsExactly("payer");
+    }
+
+    private static void checkTiering(MillraceClient client, int level) {
+        if (level < FeatureRange.TIERED_STORAGE) {
+            assertThatThrownBy(() -> client.admin().alterTopic("payments", TieredRestoreTest.TIERED, List.of()))
+                    .hasMessageContaining("features upgrade");
+            client.admin().upgradeFeatures(FeatureRange.TIERED_STORAGE);
+            tierPayments(client);
+        }
+        TieredRestoreTest.awaitOnlyRemote(client, "payments", 4);
+        assertThat(read(client, "payments", 4)).containsExactly("2:committed");
+    }
+
+    private static void tierPayments(MillraceClient client) {
+        client.admin().alterTopic("payments", TieredRestoreTest.TIERED, List.of());
+        TieredRestoreTest.awaitOnlyRemote(client, "payments", 4);
     }
 
     private static void checkGroups(MillraceClient client) {
@@ -118,11 +142,13 @@ class DataFixtureTest {
     /** Writes the fixture of the highest level. It fails if that file exists. */
     @Test
     @EnabledIfSystemProperty(named = "millrace.fixture.generate", matches = "true")
-    void generate() throws IOException {
+    void generate(@TempDir Path store) throws IOException {
         int level = FeatureRange.SUPPORTED.max();
-        try (EmbeddedCluster cluster = EmbeddedCluster.start(1, SETTINGS);
+        Map<String, String> settings = new HashMap<>(SETTINGS);
+        settings.put(STORE_URL, store.toUri().toString());
+        try (EmbeddedCluster cluster = EmbeddedCluster.start(1, settings);
                 MillraceClient client = cluster.client()) {
-            client.admin().upgradeFeatures(level);
+            
             for (String topic : List.of("orders", "routed", "payments", "reminders")) {
                 client.admin().createTopic(topic, 1, 1);
             }
@@ -132,6 +158,7 @@ class DataFixtureTest {
             client.routes().create("europe", "orders", "routed", "key == 'eu'", true);
             writeOrders(client);
             writeTransactions(client);
+            tierPayments(client);
             writeCompactedTopic(client);
             assertThat(read(client, "routed", 2)).hasSize(2);
             Instant due = client.scheduler()
@@ -142,6 +169,7 @@ class DataFixtureTest {
 
             assertThat(due).as("the message must still be pending").isInTheFuture();
             zip(cluster.dataDirectory(1), fixture(level));
+            zip(store, storeFixture(level));
         }
     }
 
@@ -217,6 +245,10 @@ class DataFixtureTest {
             offset = fetched.nextOffset();
         }
         return records;
+    }
+
+    private static Path storeFixture(int level) {
+        return Path.of("src/test/fixtures/feature-level-" + level + "-store.zip");
     }
 
     private static Path fixture(int level) {
