@@ -52,7 +52,7 @@ final class Driver {
             topic = task.topic();
         }
         try {
-            awaitIdle(task);
+            awaitIdle(task.topic(), task.serverPids());
             return measure(task);
         } finally {
             if (!task.keepTopic()) {
@@ -66,21 +66,21 @@ final class Driver {
         topic = null;
         if (previous != null) {
             client.deleteTopic(previous);
-            awaitIdle(task);
+            awaitIdle(task.topic(), task.serverPids());
         }
     }
 
     /** Waits for background work, such as elections and deletions, so that the next measurement does not pay for it. */
-    private static void awaitIdle(Task task) throws Exception {
+    static void awaitIdle(String label, List<Long> serverPids) throws Exception {
         for (int waitedMillis = 0; waitedMillis < IDLE_WAIT_MILLIS_MAX; waitedMillis += IDLE_SAMPLE_MILLIS) {
-            double cpuSeconds = ProcessUsage.of(task.serverPids()).cpuSeconds();
+            double cpuSeconds = ProcessUsage.of(serverPids).cpuSeconds();
             Thread.sleep(IDLE_SAMPLE_MILLIS);
             DeviceUsage.sync();
-            if (ProcessUsage.of(task.serverPids()).cpuSeconds() - cpuSeconds < IDLE_CORES * IDLE_SAMPLE_MILLIS / 1e3) {
+            if (ProcessUsage.of(serverPids).cpuSeconds() - cpuSeconds < IDLE_CORES * IDLE_SAMPLE_MILLIS / 1e3) {
                 return;
             }
         }
-        BenchMain.log("%s: the servers are still busy after %d ms", task.topic(), IDLE_WAIT_MILLIS_MAX);
+        BenchMain.log("%s: the servers are still busy after %d ms", label, IDLE_WAIT_MILLIS_MAX);
     }
 
     private TaskResult measure(Task task) throws Exception {

@@ -42,6 +42,10 @@ final class MillraceLoadClient implements LoadClient {
         client = builder.transport(transport).timeout(Duration.ofSeconds(60)).build();
     }
 
+    MillraceClient client() {
+        return client;
+    }
+
     @Override
     public void createTopic(String topic, int partitions) {
         client.admin().createTopic(topic, partitions, 3, topicSettings);

@@ -32,9 +32,14 @@ final class PollingThread implements LoadClient.Receiver {
         }
     }
 
+    /** Does not wait, so that many consumers can stop at once. */
+    void requestStop() {
+        stopping = true;
+    }
+
     @Override
     public void close() {
-        stopping = true;
+        requestStop();
         try {
             thread.join();
         } catch (InterruptedException e) {

@@ -47,7 +47,7 @@ final class ResultsTable {
         return row;
     }
 
-    private static String markdown(List<List<String>> rows) {
+    static String markdown(List<List<String>> rows) {
         int columns = rows.get(0).size();
         int[] widths = new int[columns];
         for (List<String> row : rows) {
