@@ -21,6 +21,10 @@ jobs:
             command: ROTATION=1/1 .ci/run ecosystem
           - name: chaos
             command: bin/chaos --secure --seconds 1200 --rate 100 --consumers 3 --kafka --transactions --queues
+          - name: chaos-tiered
+            command: >-
+              micromamba create -q -y -p /opt/seaweedfs -c conda-forge seaweedfs && PATH=$PATH:/opt/seaweedfs/bin
+              bin/chaos --seconds 1200 --rate 100 --consumers 3 --kafka --transactions --queues --tiered
           - name: fuzz
             command: .ci/fuzz 300
     uses: ./.github/workflows/run.yml

@@ -1,4 +1,5 @@
 package io.millrace.cluster;
+import java.util.HashMap;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -91,6 +92,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final Map<Integer, Process> brokers = new ConcurrentHashMap<>();
     private final List<Process> processes = new ArrayList<>();
     private final Optional<SecurityDirectory> security;
+    private final Map<String, String> environment = new HashMap<>();
     private boolean optimizing;
     private final HttpClient httpClient;
 
@@ -358,12 +360,18 @@ public final class ProcessCluster implements AutoCloseable {
         optimizing = true;
     }
 
+    /** Sets environment variables for the processes that start later. */
+    public void addEnvironment(Map<String, String> variables) {
+        environment.putAll(variables);
+    }
+
     /** Returns a process builder for the {@code bin/millrace} of this build. */
     ProcessBuilder millrace(String... arguments) {
         List<String> command = new ArrayList<>();
         command.add(HOME.resolve("bin").resolve("millrace").toString());
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
+        builder.environment().putAll(environment);
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
         builder.environment().put("MILLRACE_BOOTSTRAP", String.join(",", addresses()));
         builder.environment()

@@ -63,6 +63,8 @@ final class Chaos implements AutoCloseable {
     private volatile Optional<Transfers> transfers = Optional.empty();
     /** Present after the start of a run with queues. */
     private volatile Optional<QueueLoad> queueLoad = Optional.empty();
+    /** Present in a run with tiered storage. */
+    private volatile Optional<TieredLoad> tiered = Optional.empty();
 
     private final ProxiedCluster proxied;
     private final NetworkProxy network;
@@ -116,6 +118,12 @@ final class Chaos implements AutoCloseable {
         this.kafkaClients = new KafkaClients(directory, cluster.addresses(), caFile);
     }
 
+    /** Starts an object store for all topics. Call this before {@link #run} if the plan has store outages. */
+    void useTieredStorage() throws IOException {
+        log("starting SeaweedFS");
+        tiered = Optional.of(new TieredLoad(directory, cluster, seed));
+    }
+
     /**
      * Runs the fault plan and returns whether all checks passed.
      *
@@ -150,6 +158,7 @@ final class Chaos implements AutoCloseable {
             queueLoad.ifPresent(QueueLoad::start);
             transfers.ifPresent(Transfers::startInput); // last, so that it does not slow the start of the clients
             queueLoad.ifPresent(QueueLoad::awaitRunning);
+            tiered.ifPresent(TieredLoad::start);
             startNanos = System.nanoTime();
             load.start(recordsPerSecond);
             if (caFile.isPresent()) {
@@ -188,6 +197,9 @@ final class Chaos implements AutoCloseable {
             }
             load.stop();
             awaitAgreement();
+            if (tiered.isPresent()) {
+                tiered.get().awaitUploads();
+            }
             if (consumers > 0) {
                 members.awaitAll(load.sentByPartition());
             }
@@ -201,6 +213,7 @@ final class Chaos implements AutoCloseable {
             if (queues) {
                 queueLoad.get().finish().forEach(problem -> problems.add("QUEUES: " + problem));
             }
+            tiered.ifPresent(each -> each.finish().forEach(problem -> problems.add("TIERED STORAGE: " + problem)));
             boolean passed = report(load, faultsOverNanos, problems);
             if (outageMillis > gapMillisMax) {
                 System.out.printf(
@@ -235,33 +248,36 @@ final class Chaos implements AutoCloseable {
     private void begin(Fault fault) throws IOException, InterruptedException {
         log(fault.toString());
         beginNanos.put(fault, System.nanoTime());
-        int broker = fault.broker();
         switch (fault.kind()) {
             case KILL -> {
+                int broker = fault.broker();
                 if (kills[broker]++ == 0 && cluster.process(broker).isPresent()) {
                     cluster.kill(broker);
                     started.remove(broker);
                 }
             }
             case PAUSE -> {
+                int broker = fault.broker();
                 pauses[broker]++;
                 cluster.pause(broker);
                 paused.add(broker);
             }
             case PARTITION, ONE_WAY, LINK, LINK_ONE_WAY -> forLinks(fault, network::cut);
+            case STORE_DOWN, STORE_HANGS, STORE_DENIES -> tiered.orElseThrow().proxy().begin(fault.kind());
         }
     }
 
     private void end(Fault fault) throws IOException, InterruptedException {
-        int broker = fault.broker();
         switch (fault.kind()) {
             case KILL -> {
+                int broker = fault.broker();
                 if (--kills[broker] == 0) {
                     cluster.start(broker);
                     paused.remove(broker);
                 }
             }
             case PAUSE -> {
+                int broker = fault.broker();
                 if (--pauses[broker] == 0) {
                     cluster.resume(broker); // no effect if the broker was killed in the meantime
                     paused.remove(broker);
@@ -269,6 +285,7 @@ final class Chaos implements AutoCloseable {
             }
             case PARTITION, ONE_WAY, LINK, LINK_ONE_WAY ->
                 forLinks(fault, (from, to) -> network.heal(from, to, fault.breaksConnections()));
+            case STORE_DOWN, STORE_HANGS, STORE_DENIES -> tiered.orElseThrow().proxy().heal();
         }
         completed.add(new CompletedFault(
                 fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
@@ -440,7 +457,7 @@ final class Chaos implements AutoCloseable {
             System.out.println("VERDICT: BROKEN, in " + problems + " partitions" + (group ? "" : ", and in the group"));
         } else if (!clientProblems.isEmpty()) {
             System.out.println("VERDICT: BROKEN, " + clientProblems.size()
-                    + " problems with Kafka's clients, transactions or queues");
+                    + " problems with Kafka's clients, transactions, queues or tiered storage");
             return false;
         } else if (exits.containsKey(EXIT_OUT_OF_MEMORY)) {
             System.out.println("VERDICT: BROKEN, a broker ran out of memory");
@@ -512,5 +529,8 @@ final class Chaos implements AutoCloseable {
         transfers.ifPresent(Transfers::close);
         queueLoad.ifPresent(QueueLoad::close);
         proxied.close();
+        if (tiered.isPresent()) {
+            tiered.get().close();
+        }
     }
 }

@@ -1,4 +1,5 @@
 package io.millrace.cluster.chaos;
+import java.util.ArrayList;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,7 +19,7 @@ final class ChaosMain {
     private static final String USAGE =
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
-                             [--transactions] [--queues] [--max-gap SECONDS] [--partitions N]
+                             [--transactions] [--queues] [--tiered] [--max-gap SECONDS] [--partitions N]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -35,6 +36,8 @@ final class ChaosMain {
               --transactions also run transfers between accounts, in workers that are killed and paused;
                              with --kafka, also Kafka's TransactionalMessageCopier and StreamsEosTest
               --queues       also run a share group with key order, delayed messages and a route
+              --tiered       tier all topics to SeaweedFS ('weed' must be on the PATH), read their history, and
+                             make the store refuse connections, hang and reject the credentials
               --max-gap N    fail if such a gap lasts longer than N seconds (default: no limit)
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group (default: none)
@@ -54,6 +57,7 @@ final class ChaosMain {
     private boolean kafka;
     private boolean transactions;
     private boolean queues;
+    private boolean tiered;
 
     private ChaosMain() {}
 
@@ -73,42 +77,31 @@ final class ChaosMain {
         Iterator<String> remaining = List.of(arguments).iterator();
         while (remaining.hasNext()) {
             String option = remaining.next();
-            if (option.equals("--keep")) {
-                keep = true;
-                continue;
-            }
-            if (option.equals("--secure")) {
-                secure = true;
-                continue;
-            }
-            if (option.equals("--kafka")) {
-                kafka = true;
-                continue;
-            }
-            if (option.equals("--transactions")) {
-                transactions = true;
-                continue;
-            }
-            if (option.equals("--queues")) {
-                queues = true;
-                continue;
-            }
-            if (!remaining.hasNext()) {
-                throw new IllegalArgumentException(option + " needs a value");
-            }
-            long value = Long.parseLong(remaining.next());
             switch (option) {
-                case "--minutes" -> millis = value * 60_000;
-                case "--seconds" -> millis = value * 1_000;
-                case "--max-gap" -> gapMillisMax = value * 1_000;
-                case "--seed" -> seed = value;
-                case "--rate" -> recordsPerSecond = Math.toIntExact(value);
-                case "--consumers" -> consumers = Math.toIntExact(value);
-                case "--partitions" -> partitions = Math.toIntExact(value);
-                case "--failovers" -> failovers = Math.toIntExact(value);
+                case "--keep" -> keep = true;
+                case "--secure" -> secure = true;
+                case "--kafka" -> kafka = true;
+                case "--transactions" -> transactions = true;
+                case "--queues" -> queues = true;
+                case "--tiered" -> tiered = true;
+                case "--minutes" -> millis = number(option, remaining) * 60_000;
+                case "--seconds" -> millis = number(option, remaining) * 1_000;
+                case "--max-gap" -> gapMillisMax = number(option, remaining) * 1_000;
+                case "--seed" -> seed = number(option, remaining);
+                case "--rate" -> recordsPerSecond = Math.toIntExact(number(option, remaining));
+                case "--consumers" -> consumers = Math.toIntExact(number(option, remaining));
+                case "--partitions" -> partitions = Math.toIntExact(number(option, remaining));
+                case "--failovers" -> failovers = Math.toIntExact(number(option, remaining));
                 default -> throw new IllegalArgumentException("unknown option '" + option + "'");
             }
         }
+    }
+
+    private static long number(String option, Iterator<String> remaining) {
+        if (!remaining.hasNext()) {
+            throw new IllegalArgumentException(option + " needs a value");
+        }
+        return Long.parseLong(remaining.next());
     }
 
     private int run(String[] arguments) {
@@ -117,9 +110,9 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
-        if ((secure || kafka || transactions || queues || gapMillisMax != Long.MAX_VALUE) && failovers > 0) {
+        if ((secure || kafka || transactions || queues || tiered || gapMillisMax != Long.MAX_VALUE) && failovers > 0) {
             throw new IllegalArgumentException(
-                    "--secure, --kafka, --transactions, --queues and --max-gap cannot be combined with --failovers");
+                    "--failovers excludes --secure, --kafka, --transactions, --queues, --tiered and --max-gap");
         }
         Path directory = null;
         boolean passed = false;
@@ -155,9 +148,16 @@ final class ChaosMain {
                 + millis / 1_000 + " --seed " + seed + " --rate " + recordsPerSecond + " --partitions " + partitions
                 + (consumers > 0 ? " --consumers " + consumers : "")
                 + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
-                + (queues ? " --queues" : ""));
-        try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed, secure)) {
+                + (queues ? " --queues" : "") + (tiered ? " --tiered" : ""));
+        List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis));
+        if (tiered) {
+            plan.addAll(FaultPlan.storeOutages(seed, millis));
+        }
+        try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
             closeOnExit(run);
+            if (tiered) {
+                run.useTieredStorage();
+            }
             return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
         }
     }

@@ -6,7 +6,7 @@ import java.util.List;
  * A fault with a start time and a duration.
  *
  * @param beginMillis the time since the start of the run
- * @param brokers the affected broker, or the two ends of the link for LINK and LINK_ONE_WAY
+ * @param brokers the affected broker, or the two ends of the link for LINK and LINK_ONE_WAY; empty for the store
  * @param breaksConnections whether healing resets the connections and drops data in flight, instead of delivering it
  *     late
  */
@@ -23,7 +23,13 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
         /** A cut between two brokers in both directions. */
         LINK,
         /** A cut that blocks only the traffic from the first broker to the second. */
-        LINK_ONE_WAY
+        LINK_ONE_WAY,
+        /** The object store closes its connections and refuses new ones. */
+        STORE_DOWN,
+        /** Requests to the object store and its responses are held back. */
+        STORE_HANGS,
+        /** The object store rejects the brokers' credentials. */
+        STORE_DENIES
     }
 
     int broker() {
@@ -33,7 +39,7 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
     /** Returns whether this fault blocks the traffic from one broker to a different one. */
     boolean cuts(int from, int to) {
         return switch (kind) {
-            case KILL, PAUSE -> false;
+            case KILL, PAUSE, STORE_DOWN, STORE_HANGS, STORE_DENIES -> false;
             case PARTITION -> from == broker() || to == broker();
             case ONE_WAY -> from == broker();
             case LINK -> brokers.containsAll(List.of(from, to));
@@ -47,7 +53,7 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
 
     @Override
     public String toString() {
-        return kind + " broker " + broker() + (brokers.size() > 1 ? " to " + brokers.get(1) : "") + " for "
+        return kind + (brokers.isEmpty() ? "" : " broker " + broker()) + (brokers.size() > 1 ? " to " + brokers.get(1) : "") + " for "
                 + durationMillis + " ms" + (breaksConnections ? ", connections reset at the end" : "");
     }
 }

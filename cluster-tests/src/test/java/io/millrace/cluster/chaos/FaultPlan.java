@@ -1,4 +1,5 @@
 package io.millrace.cluster.chaos;
+import java.util.Arrays;
 
 import java.util.ArrayList;
 import java.util.Collections;
@@ -18,6 +19,8 @@ final class FaultPlan {
     private static final long DURATION_MILLIS_MAX = 15_000;
     /** The limit for a link cut and for the time between two. A stall until the cut ends must stand out. */
     private static final long LINK_MILLIS_MAX = 50_000;
+
+    private static final long STORE_MILLIS_MIN = 6_000;
 
     private FaultPlan() {}
 
@@ -40,6 +43,21 @@ final class FaultPlan {
             at += duration + random.nextLong(INTERVAL_MILLIS_MAX, LINK_MILLIS_MAX);
         }
         plan.sort(Comparator.comparingLong(Fault::beginMillis));
+        return plan;
+    }
+
+    /** Generates store outages that do not overlap. The first minute has a short one of each kind. */
+    static List<Fault> storeOutages(long seed, long millis) {
+        Random random = new Random(~seed);
+        List<Fault.Kind> kinds = Arrays.asList(Fault.Kind.STORE_DOWN, Fault.Kind.STORE_HANGS, Fault.Kind.STORE_DENIES);
+        Collections.shuffle(kinds, random);
+        List<Fault> plan = new ArrayList<>();
+        for (long at = STORE_MILLIS_MIN; at < millis; ) {
+            long limit = plan.size() < kinds.size() ? 2 * STORE_MILLIS_MIN : LINK_MILLIS_MAX;
+            long duration = Math.min(millis - at, random.nextLong(STORE_MILLIS_MIN, limit));
+            plan.add(new Fault(kinds.get(plan.size() % kinds.size()), at, duration, List.of(), false));
+            at += duration + random.nextLong(STORE_MILLIS_MIN, limit);
+        }
         return plan;
     }
 

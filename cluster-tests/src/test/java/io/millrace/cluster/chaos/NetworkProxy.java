@@ -134,7 +134,7 @@ final class NetworkProxy implements Closeable {
         }
     }
 
-    private static Thread daemon(String name, Runnable work) {
+    static Thread daemon(String name, Runnable work) {
         Thread thread = new Thread(work, name);
         thread.setDaemon(true);
         thread.start();
@@ -157,7 +157,7 @@ final class NetworkProxy implements Closeable {
     }
 
     /** The traffic from one broker to another. */
-    private static final class Link {
+    static final class Link {
         /** The sockets to which this link delivers. */
         private final List<Socket> sockets = new ArrayList<>();
         /** The number of active faults that cut this link. */

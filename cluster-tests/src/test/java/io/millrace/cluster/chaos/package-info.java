@@ -16,6 +16,8 @@
  * Transfers       requests transfers between accounts, and reads the ledger during and after the run
  * TransferWorkers runs the processes that apply them in transactions, and kills and pauses them
  * TransferAudit   checks that each transfer was applied exactly once, and that no aborted record was read
+ * TieredLoad      tiers all topics to SeaweedFS, and checks fetches from random offsets
+ * StoreProxy      a proxy in front of SeaweedFS, used for store outages
  * Failovers       a separate mode that repeatedly kills the leader
  * </pre>
  *
