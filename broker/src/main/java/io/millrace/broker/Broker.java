@@ -109,13 +109,13 @@ public final class Broker implements AutoCloseable {
                 settings.cluster().address(),
                 settings.security().enabled() ? "on" : "off",
                 settings.dataDir().toAbsolutePath().normalize());
-        FileDescriptors.ofProcess().adviceAtStart().ifPresent(LOG::info);
-        MemoryLimit.ofProcess().warningAtStart().ifPresent(LOG::warn);
         ExposureCheck.check(settings);
         ExposureCheck.warnings(settings).forEach(LOG::warn);
         BrokerTls.check(settings); // before the data directory is marked as secured
         ProcessResources resources = new ProcessResources(settings, rejoinPolicy);
         try {
+            FileDescriptors.ofProcess().adviceAtStart().ifPresent(LOG::info);
+            MemoryLimit.ofProcess().warningAtStart().ifPresent(LOG::warn);
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(resources), settings.cluster().name(), resources.actorSystemSetup());
             long systemNanos = System.nanoTime();

@@ -163,15 +163,12 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         ? Event.CLIENT_PORT_BOUND
                         : new BindFailed(
                                 "millrace.client (" + settings.clientListener().address() + ")", failure));
+        ManagementServer http = ManagementServer.create(
+                system, settings, backend.authenticator(), backend.access(), resources.metrics.capacities());
+        // The delay does not pass while the port is closed.
         Duration bootstrapDelay = settings.cluster().bootstrapDelay().minus(resources.earlyProbes.releasePort());
         context.pipeToSelf(
-                ManagementServer.bind(
-                        system,
-                        settings,
-                        backend.authenticator(),
-                        backend.access(),
-                        resources.tls(),
-                        resources.metrics.capacities()),
+                http.bind(settings.http().address(), resources.tls()),
                 (binding, failure) -> failure == null
                         ? new HttpPortBound(bootstrapDelay)
                         : new BindFailed("millrace.http (" + settings.http().address() + ")", failure));

@@ -50,23 +50,15 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
      *
      * @throws StartupException if a port is unavailable
      */
-    static BrokerListeners open(BrokerSettings settings, Supplier<String> clusterId) {
+    static BrokerListeners open(BrokerSettings settings, Supplier<String> clusterId, Optional<BrokerTls> tls) {
         ConnectionLimits limits =
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
-        Optional<BrokerTls> tls = BrokerTls.open(settings);
-        try {
-            PeerConnections peers =
-                    ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax(), tls);
-            return new BrokerListeners(
-                    peers,
-                    new ClientListener(
-                            limits.clients(), tls.map(source -> ClientTls.create(source::newClientPortEngine))),
-                    limits,
-                    tls);
-        } catch (RuntimeException e) {
-            tls.ifPresent(BrokerTls::close);
-            throw e;
-        }
+        PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax(), tls);
+        return new BrokerListeners(
+                peers,
+                new ClientListener(limits.clients(), tls.map(source -> ClientTls.create(source::newClientPortEngine))),
+                limits,
+                tls);
     }
 
     /** Opens the client ports. A graceful shutdown closes them and drains the requests in flight. */
@@ -126,6 +118,5 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
     public void close() {
         peers.close();
         clients.close();
-        tls.ifPresent(BrokerTls::close);
     }
 }

@@ -221,7 +221,7 @@ final class NodeWiring {
                     liveness,
                     () -> !ledPartitions.hasLaggingMembers() && !hasUnusableReplica.getAsBoolean(),
                     replicas.metadataReplica()::tell,
-                    replicas::isShardRunning,
+                    replicas.whenShardRunning(),
                     controllerProxy,
                     controllerBehavior());
             context.spawn(

@@ -61,6 +61,10 @@ final class ProcessResources implements AutoCloseable {
                 tiering.requireWorkingStore();
             }
             NativeLibraries.load(dataDirectory.nativeLibraries());
+            Optional<BrokerTls> tls = BrokerTls.open(settings);
+            tls.ifPresent(open -> closers.push(open::close));
+            closers.push(earlyProbes::close);
+            earlyProbes.start(settings, dataDirectory, tls); // starts the bootstrap delay, so slow steps belong below
             this.metrics = new BrokerMetrics(settings.metricsTopicsMax());
             closers.push(metrics::close);
             this.redoLog = dataDirectory.startRedoLog(settings.redoLogBytes(), metrics.replicas()::fsynced);
@@ -70,13 +74,11 @@ final class ProcessResources implements AutoCloseable {
             closers.push(auditOutput::close);
             this.audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
             closers.push(audit::flush);
-            this.listeners = BrokerListeners.open(settings, this::clusterId);
+            this.listeners = BrokerListeners.open(settings, this::clusterId, tls);
             closers.push(listeners::close);
             listeners.enforceRevocations(metadata);
             this.bootstrap = new BootstrapService(
                     settings, dataDirectory, tls(), listeners.peers().self(), liveness);
-            closers.push(earlyProbes::close);
-            earlyProbes.start(bootstrap);
         } catch (RuntimeException e) {
             close();
             throw e;

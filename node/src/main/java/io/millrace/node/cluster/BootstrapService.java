@@ -107,7 +107,7 @@ public final class BootstrapService extends Setup {
                 liveness.current().ids().size());
     }
 
-    StatusRequest statusRequest(OptionalInt expectedBrokerId) {
+    static StatusRequest statusRequest(BrokerSettings settings, OptionalInt expectedBrokerId) {
         return new StatusRequest(
                 settings.brokerId(),
                 settings.cluster().name(),

@@ -192,7 +192,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
             if (!isConnected(contact) && probesInFlight.add(contact)) {
                 getContext()
                         .pipeToSelf(
-                                client.status(contact, service.statusRequest(expected)),
+                                client.status(contact, BootstrapService.statusRequest(service.settings(), expected)),
                                 (status, failure) -> new Probed(contact, failure == null ? status : Optional.empty()));
             }
         });

@@ -1,4 +1,6 @@
 package io.millrace.node.cluster;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.storage.DataDirectory;
 
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.node.config.BrokerSettings;
@@ -38,13 +40,12 @@ public final class EarlyProbes implements AutoCloseable {
     private long listenStartNanos;
 
     /** Starts to send probes or to listen for them, depending on the data directory. */
-    public synchronized void start(BootstrapService service) {
-        BrokerSettings settings = service.settings();
-        Optional<ClusterRecord> cluster = service.directory().cluster();
+    public synchronized void start(BrokerSettings settings, DataDirectory directory, Optional<BrokerTls> tls) {
+        Optional<ClusterRecord> cluster = directory.cluster();
         if (cluster.isPresent()) {
             cluster.get().members().httpEndpoints().forEach((id, address) -> {
                 if (id != settings.brokerId()) {
-                    Thread sender = new Thread(() -> probe(service, id, address), "early-probe-" + id);
+                    Thread sender = new Thread(() -> probe(settings, tls, id, address), "early-probe-" + id);
                     sender.setDaemon(true);
                     sender.start();
                 }
@@ -62,9 +63,9 @@ public final class EarlyProbes implements AutoCloseable {
         }
     }
 
-    private void probe(BootstrapService service, int brokerId, Endpoint address) {
-        PeerClient client = new PeerClient(Runnable::run, service.tls());
-        var request = service.statusRequest(OptionalInt.of(brokerId));
+    private void probe(BrokerSettings settings, Optional<BrokerTls> tls, int brokerId, Endpoint address) {
+        PeerClient client = new PeerClient(Runnable::run, tls);
+        var request = BootstrapService.statusRequest(settings, OptionalInt.of(brokerId));
         while (!closed && client.status(address, request).join().isEmpty()) {
             LockSupport.parkNanos(ClusterFormation.PROBE_INTERVAL.toNanos());
         }

@@ -1,4 +1,5 @@
 package io.millrace.node.replicas;
+import java.util.concurrent.CompletableFuture;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -114,9 +115,9 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         return metadataReplica;
     }
 
-    /** Returns whether partitions can start on this broker. */
-    public boolean isShardRunning() {
-        return sharding.isRunning();
+    /** Completes when partitions can start on this broker. */
+    public CompletableFuture<?> whenShardRunning() {
+        return sharding.whenRunning();
     }
 
     @Override

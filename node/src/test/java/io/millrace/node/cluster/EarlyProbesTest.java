@@ -3,7 +3,6 @@ package io.millrace.node.cluster;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SettingsLoader;
@@ -62,7 +61,7 @@ class EarlyProbesTest {
             directory.bind(new ClusterRecord(
                     SampleStatuses.cluster("ours", 0, Set.of(1)).identity(),
                     new KnownMembers(0, Set.of(1), Set.of(1), Map.of(2, new Endpoint(HOST, peer.getLocalPort())))));
-            probes.start(service(settings, directory));
+            probes.start(settings, directory, Optional.empty());
 
             peer.setSoTimeout(30_000);
             try (Socket probe = peer.accept()) {
@@ -76,7 +75,7 @@ class EarlyProbesTest {
         BrokerSettings settings = settings(seeds);
         try (DataDirectory directory = DataDirectory.open(settings);
                 EarlyProbes probes = new EarlyProbes()) {
-            probes.start(service(settings, directory));
+            probes.start(settings, directory, Optional.empty());
             for (String request : requests) {
                 try (Socket client = new Socket(InetAddress.getLoopbackAddress(), port)) {
                     client.setSoLinger(true, 30); // Closing waits until the bytes have arrived.
@@ -100,11 +99,6 @@ class EarlyProbesTest {
                         Integer.toString(port),
                         "millrace.cluster.seeds",
                         seeds));
-    }
-
-    private static BootstrapService service(BrokerSettings settings, DataDirectory directory) {
-        return new BootstrapService(
-                settings, directory, Optional.empty(), SampleStatuses.peer(1), new BrokerLiveness());
     }
 
     private static ServerSocket listen(int port) throws IOException {

@@ -1,4 +1,5 @@
 package io.millrace.partition.hosting;
+import java.util.concurrent.CompletableFuture;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -24,7 +25,7 @@ public final class ReplicaSharding {
     private static final String PROBE = "probe";
 
     private final ActorRef<ShardingEnvelope<ReplicaMessage>> region;
-    private volatile boolean running;
+    private final CompletableFuture<Boolean> running = new CompletableFuture<>();
 
     /**
      * Initializes the shard region. The shard starts when this broker is Up in its Akka cluster.
@@ -36,7 +37,7 @@ public final class ReplicaSharding {
         EntityTypeKey<ReplicaMessage> key = EntityTypeKey.create(ReplicaMessage.class, "replica-" + brokerId);
         this.region = ClusterSharding.get(system)
                 .init(Entity.of(key, entity -> {
-                            running = true;
+                            running.complete(true);
                             return Optional.of(entity.getEntityId())
                                     .filter(id -> !id.equals(PROBE))
                                     .map(ReplicaId::parse)
@@ -48,14 +49,14 @@ public final class ReplicaSharding {
         region.tell(new ShardingEnvelope<>(PROBE, ReplicaMessage.Open.INSTANCE));
     }
 
-    /** Returns whether the shard has started. */
-    public boolean isRunning() {
-        return running;
+    /** Completes when the shard has started. */
+    public CompletableFuture<?> whenRunning() {
+        return running.copy();
     }
 
     /** Sends a message, or returns false if the shard has not started. Its region would buffer only a few messages. */
     public boolean send(ReplicaId to, ReplicaMessage message) {
-        boolean accepted = running;
+        boolean accepted = running.isDone();
         if (accepted) {
             region.tell(new ShardingEnvelope<>(to.entityId(), message));
         }

@@ -135,13 +135,12 @@ public final class ManagementServer {
         this.queued = new WorkBacklog("queued_http_bytes", 2 * limits.bodiesBytesMax());
     }
 
-    /** Opens the port. It stays open until the actor system terminates. */
-    public static CompletionStage<InetSocketAddress> bind(
+    /** Builds the routes, which is slow in a new JVM. The port stays closed until {@link #bind}. */
+    public static ManagementServer create(
             ActorSystem<?> system,
             BrokerSettings settings,
             Authenticator authenticator,
             AccessControl access,
-            Optional<BrokerTls> tls,
             CapacityRegistry capacities) {
         var routes = AkkaManagement.get(system).getRoutes().handler(system);
         BrowserSessions sessions = system.settings()
@@ -153,10 +152,11 @@ public final class ManagementServer {
         var server = new ManagementServer(
                 system, routes, new HostFilter(settings), authenticator, sessions, access, Limits.of(settings.akka()));
         capacities.register(server.queued::usage);
-        return server.bind(settings.http().address(), tls);
+        return server;
     }
 
-    CompletionStage<InetSocketAddress> bind(HostPort address, Optional<BrokerTls> tls) {
+    /** Opens the port. It stays open until the actor system terminates. */
+    public CompletionStage<InetSocketAddress> bind(HostPort address, Optional<BrokerTls> tls) {
         return new HttpTransport(system, tls, this::newConnection, limits.requestInterval(), this::forget)
                 .bind(address);
     }

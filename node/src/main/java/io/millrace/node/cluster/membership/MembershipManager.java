@@ -1,4 +1,5 @@
 package io.millrace.node.cluster.membership;
+import java.util.concurrent.CompletableFuture;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -72,7 +73,7 @@ public final class MembershipManager {
      *
      * @param isInSync whether the local replicas work, and the followers of the local leaders keep up
      * @param proposer sends a proposal to the local metadata replica
-     * @param isShardRunning whether the shard for this broker's replicas has started
+     * @param shardRunning completes when the shard for this broker's replicas has started
      */
     public record Services(
             PeerConnections peers,
@@ -80,7 +81,7 @@ public final class MembershipManager {
             BrokerLiveness liveness,
             BooleanSupplier isInSync,
             Consumer<MetadataReplica.Propose> proposer,
-            BooleanSupplier isShardRunning,
+            CompletableFuture<?> shardRunning,
             ControllerProxy proxy,
             Behavior<ControllerCommand> controller) {}
 
@@ -114,6 +115,7 @@ public final class MembershipManager {
             MembershipManager manager = new MembershipManager(context, settings, policy, services, listener);
             ActorRef<Step> self = context.getSelf();
             timers.startTimerWithFixedDelay(Step.INSTANCE, STEP_INTERVAL);
+            context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INSTANCE);
             services.peers.subscribe(routes -> self.tell(Step.INSTANCE));
             services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INSTANCE));
             return Behaviors.supervise(Behaviors.<Step>receiveMessage(step -> {
@@ -149,7 +151,7 @@ public final class MembershipManager {
         long nowMillis = clock.millis();
         Map<Integer, PeerRoute> routes = services.peers.routes();
         Phase akkaPhase = akka.phase();
-        Phase phase = akkaPhase == Phase.UP && !services.isShardRunning.getAsBoolean() ? Phase.JOINING : akkaPhase;
+        Phase phase = akkaPhase == Phase.UP && !services.shardRunning.isDone() ? Phase.JOINING : akkaPhase;
         boolean settled = isSettled(routes, nowMillis);
         MembershipRules.Observation seen = observe(routes, ownState(phase, settled));
         boolean wasDetached = rules.isDetached();
@@ -240,7 +242,12 @@ public final class MembershipManager {
             singleton.ifPresent(ControllerSingleton::stop);
             singleton = Optional.empty();
         } else if (singleton.isEmpty() && akkaPhase == Phase.UP) {
-            singleton = Optional.of(new ControllerSingleton(context, rules.generation(), services.controller));
+            ActorRef<Step> manager = context.getSelf();
+            Behavior<ControllerCommand> controller = Behaviors.setup(started -> {
+                manager.tell(Step.INSTANCE); // releases the requests that wait in the proxy
+                return services.controller;
+            });
+            singleton = Optional.of(new ControllerSingleton(context, rules.generation(), controller));
         }
     }
 
