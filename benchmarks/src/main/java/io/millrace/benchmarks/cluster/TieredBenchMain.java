@@ -39,8 +39,8 @@ final class TieredBenchMain implements Callable<Integer> {
     @Option(names = "--runs", paramLabel = "N", description = "Interleaved runs, after the warm-up. Default: 3.")
     private int runs = 3;
 
-    @Option(names = "--seconds", paramLabel = "N", description = "Duration of a producer's run. Default: 6.")
-    private int seconds = 6;
+    @Option(names = "--seconds", paramLabel = "N", description = "Duration of a producer's run. Default: 5.")
+    private int seconds = 5;
 
     @Option(names = "--megabytes", paramLabel = "N", description = "Size of the history. A read takes 20%% of it, and 5%% stays local. Default: 5000.")
     private int megabytes = 5_000;
@@ -70,7 +70,7 @@ final class TieredBenchMain implements Callable<Integer> {
         if (cases.contains(Case.WRITE)) {
             TieredScenarios scenarios = start(false, "");
             scenarios.createWriteTopics();
-            compare("write", 2, "tiered", "untiered", scenarios::write);
+            compare("write", 3, "tiered", "untiered", scenarios::write);
             stop();
         }
         if (cases.equals(Set.of(Case.WRITE))) {

@@ -142,7 +142,8 @@ final class TieredScenarios implements AutoCloseable {
             }
         } else {
             AtomicLong read = new AtomicLong();
-            try (var unused = consume(load.client(), 0, Long.MAX_VALUE, read)) {
+            PollingThread consumer = consume(load.client(), 0, Long.MAX_VALUE, read);
+            try (consumer) {
                 await("the history is read", () -> read.get() >= records);
             }
         }

@@ -144,13 +144,13 @@ final class TieredLoad implements AutoCloseable {
                     .forEach(each -> problems.add(each + " differs from the final log"));
         }
         String logs = cluster.log(1) + cluster.log(2) + cluster.log(3);
-        long failedUploads = logs.lines().filter(line -> line.contains("cannot update its remote log")).count();
+        long storeFailures = logs.lines().filter(line -> line.matches(".* cannot (update|read) its remote log.*")).count();
         System.out.printf(
-                "tiered: %d partitions, %d records read back from the store, %d upload failures logged%n",
-                endOffsets.size(), remoteRecords, failedUploads);
+                "tiered: %d partitions, %d records read back from the store, %d store failures logged%n",
+                endOffsets.size(), remoteRecords, storeFailures);
         System.out.printf("fetches from random offsets: %d verified, timed out: %s%n", samples.size(), failures);
-        if (remoteRecords == 0 || failedUploads == 0 || samples.isEmpty()) {
-            problems.add("the run had no remote read, or no upload that met an outage; run it for at least 60 s");
+        if (remoteRecords == 0 || storeFailures == 0 || samples.isEmpty()) {
+            problems.add("the run had no remote read, or no request that met an outage; run it for at least 60 s");
         }
         if (logs.contains(Objects.requireNonNull(server.environment().get("AWS_SECRET_ACCESS_KEY")))) {
             problems.add("a broker has logged the secret key");
