@@ -1,6 +1,4 @@
 package io.millrace.api;
-import akka.stream.javadsl.Keep;
-import io.millrace.node.replicas.BrokerTiering;
 
 import io.millrace.api.admin.AdminApi;
 import io.millrace.api.admin.ClusterAdminApi;
@@ -50,6 +48,7 @@ import io.millrace.node.cluster.controller.LeaderTransferClient;
 import io.millrace.node.cluster.controller.ProducerIdManager;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;

@@ -1,6 +1,4 @@
 package io.millrace.broker;
-import akka.stream.javadsl.Keep;
-import io.millrace.api.health.TieringHealth;
 
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.api.Apis;
@@ -11,6 +9,7 @@ import io.millrace.api.health.HealthMonitor;
 import io.millrace.api.health.HealthService;
 import io.millrace.api.health.Problem;
 import io.millrace.api.health.Readiness;
+import io.millrace.api.health.TieringHealth;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.metrics.BrokerGauges;
 import io.millrace.api.metrics.StatusExchange;

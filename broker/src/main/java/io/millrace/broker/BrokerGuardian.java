@@ -1,5 +1,4 @@
 package io.millrace.broker;
-import io.millrace.partition.replica.remote.TieringCheck;
 
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
@@ -39,6 +38,7 @@ import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.FrequentCheck;
+import io.millrace.partition.replica.remote.TieringCheck;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;

@@ -1,5 +1,4 @@
 package io.millrace.broker;
-import io.millrace.node.replicas.BrokerTiering;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -28,6 +27,7 @@ import io.millrace.node.cluster.membership.ControllerProxy;
 import io.millrace.node.cluster.membership.MembershipManager;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.replicas.LocalReplicaHost;
 import io.millrace.node.replicas.ReplicaManager;
 import io.millrace.node.routing.InspectionService;

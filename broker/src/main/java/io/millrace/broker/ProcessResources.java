@@ -1,5 +1,4 @@
 package io.millrace.broker;
-import io.millrace.node.replicas.BrokerTiering;
 
 import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
@@ -15,6 +14,7 @@ import io.millrace.node.cluster.EarlyProbes;
 import io.millrace.node.cluster.membership.AkkaMembers;
 import io.millrace.node.cluster.membership.RejoinPolicy;
 import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.security.audit.AuditLog;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.DataDirectory;

@@ -15,7 +15,14 @@ import io.millrace.node.storage.DiskMonitor;
 
 /** Architecture rules for the packages of the modules store, tiering, node, coordinator, api and broker. */
 @AnalyzeClasses(
-        packages = {"io.millrace.store", "io.millrace.tiering", "io.millrace.node", "io.millrace.coordinator", "io.millrace.api", "io.millrace.broker"},
+        packages = {
+            "io.millrace.store",
+            "io.millrace.tiering",
+            "io.millrace.node",
+            "io.millrace.coordinator",
+            "io.millrace.api",
+            "io.millrace.broker"
+        },
         importOptions = {ImportOption.DoNotIncludeTests.class, ArchitectureTest.NoTestJars.class})
 class ArchitectureTest {
     /** Excludes the tests of the lower modules, which Maven supplies as jars. */
@@ -91,8 +98,8 @@ class ArchitectureTest {
                             "io.millrace.coordinator..",
                             "io.millrace.node.cluster.controller..",
                             "io.millrace.store..",
-"io.millrace.tiering..",
-"io.millrace.controller..",
+                            "io.millrace.tiering..",
+                            "io.millrace.controller..",
                             "io.millrace.partition.replica..")
                     .and(DescribedPredicate.not(
                             resideInAnyPackage("io.millrace.coordinator.classic", "io.millrace.controller.setting"))));

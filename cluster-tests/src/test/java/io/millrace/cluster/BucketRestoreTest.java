@@ -1,27 +1,29 @@
 package io.millrace.cluster;
-import io.millrace.protocol.Bytes;
-import java.util.Random;
-import com.fasterxml.jackson.databind.JsonNode;
-import io.millrace.store.SeaweedServer;
-import java.util.Comparator;
-import org.junit.jupiter.api.io.TempDir;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import java.util.HexFormat;
-import java.nio.file.Path;
-import io.millrace.client.MillraceClient;
-import java.util.Map;
-import org.junit.jupiter.api.Test;
-import java.util.ArrayList;
-import java.nio.file.Files;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.Producer;
-import org.junit.jupiter.api.Tag;
+
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertIterableEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
-import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.protocol.Bytes;
+import io.millrace.store.SeaweedServer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A test that an S3 bucket is enough to read and restore a topic after all brokers have lost their disks. */
 @Tag("slow")
@@ -38,9 +40,13 @@ class BucketRestoreTest {
     private final List<String> written = new ArrayList<>();
 
     @Test
-    void kcatReadsTheSameBytesAtTheSameOffsetsAfterAllDataDirectoriesAreDeleted(@TempDir Path directory) throws Exception {
+    void kcatReadsTheSameBytesAtTheSameOffsetsAfterAllDataDirectoriesAreDeleted(@TempDir Path directory)
+            throws Exception {
         assumeTrue(
-                new ProcessBuilder("sh", "-c", "command -v weed && command -v kcat").start().waitFor() == 0,
+                new ProcessBuilder("sh", "-c", "command -v weed && command -v kcat")
+                                .start()
+                                .waitFor()
+                        == 0,
                 "weed and kcat must be on the PATH");
         try (SeaweedServer s3 = SeaweedServer.start(directory.resolve("seaweedfs"));
                 ProcessCluster cluster = new ProcessCluster(
@@ -52,12 +58,15 @@ class BucketRestoreTest {
                 cluster.killAndWipe(id);
             }
 
-            String topicUrl = output(cluster.run("log", "dump", s3.url("history"))).strip();
+            String topicUrl =
+                    output(cluster.run("log", "dump", s3.url("history"))).strip();
             List<String> dumped = new ArrayList<>();
             ObjectMapper json = new ObjectMapper();
-            for (String line : output(cluster.run("log", "dump", topicUrl)).lines().toList()) {
+            for (String line :
+                    output(cluster.run("log", "dump", topicUrl)).lines().toList()) {
                 JsonNode record = json.readTree(line);
-                dumped.add(record.path("partition") + " " + record.path("offset") + " " + record.path("value").asText());
+                dumped.add(record.path("partition") + " " + record.path("offset") + " "
+                        + record.path("value").asText());
             }
             assertWritten(dumped);
 
@@ -80,17 +89,29 @@ class BucketRestoreTest {
 
     private void writeAndUpload(ProcessCluster cluster) {
         try (MillraceClient client = cluster.client()) {
-            client.admin().createTopic(TOPIC, PARTITIONS, 3, Map.of(
-                    "remote.storage.enable", "true",
-                    "remote.upload.interval.ms", "1000",
-                    "local.retention.bytes", Integer.toString(LOCAL_BYTES),
-                    "segment.bytes", Integer.toString(LOCAL_BYTES)));
+            client.admin()
+                    .createTopic(
+                            TOPIC,
+                            PARTITIONS,
+                            3,
+                            Map.of(
+                                    "remote.storage.enable",
+                                    "true",
+                                    "remote.upload.interval.ms",
+                                    "1000",
+                                    "local.retention.bytes",
+                                    Integer.toString(LOCAL_BYTES),
+                                    "segment.bytes",
+                                    Integer.toString(LOCAL_BYTES)));
             write(client, RECORDS_PER_PARTITION);
-            ProcessCluster.await("all records are uploaded, and most are no longer local",
-                    () -> client.admin().describeTopic(TOPIC).partitions().stream().allMatch(partition -> partition.remote()
-                            .filter(log -> log.uploadedEndOffset() == RECORDS_PER_PARTITION
-                                    && log.localStartOffset() > RECORDS_PER_PARTITION / 2)
-                            .isPresent()));
+            ProcessCluster.await(
+                    "all records are uploaded, and most are no longer local",
+                    () -> client.admin().describeTopic(TOPIC).partitions().stream()
+                            .allMatch(partition -> partition
+                                    .remote()
+                                    .filter(log -> log.uploadedEndOffset() == RECORDS_PER_PARTITION
+                                            && log.localStartOffset() > RECORDS_PER_PARTITION / 2)
+                                    .isPresent()));
         }
     }
 
@@ -102,7 +123,8 @@ class BucketRestoreTest {
                 byte[] bytes = new byte[VALUE_BYTES / 2];
                 random.nextBytes(bytes);
                 String value = HexFormat.of().formatHex(bytes);
-                sent.add(producer.send(ProducerRecord.of(TOPIC, Bytes.utf8(value)).withPartition(partition))
+                sent.add(producer.send(
+                                ProducerRecord.of(TOPIC, Bytes.utf8(value)).withPartition(partition))
                         .thenApply(stored -> partition + " " + stored.offset() + " " + value));
             }
         }
@@ -111,12 +133,17 @@ class BucketRestoreTest {
 
     private static List<String> readWithKcat(ProcessCluster cluster, Path directory) throws Exception {
         Path records = directory.resolve("kcat.out");
-        String command = "kcat -C -e -q -o beginning -X check.crcs=true -t " + TOPIC + " -b " + cluster.addresses().get(0);
+        String command = "kcat -C -e -q -o beginning -X check.crcs=true -t " + TOPIC + " -b "
+                + cluster.addresses().get(0);
         ProcessBuilder builder = new ProcessBuilder(command.split(" ", -1));
         builder.command().addAll(List.of("-f", "%p %o %s\n"));
-        Process kcat = builder.redirectErrorStream(true).redirectOutput(records.toFile()).start();
+        Process kcat = builder.redirectErrorStream(true)
+                .redirectOutput(records.toFile())
+                .start();
         try {
-            assertThat(ProcessCluster.awaitExit(kcat)).as(() -> ProcessCluster.tail(records)).isZero();
+            assertThat(ProcessCluster.awaitExit(kcat))
+                    .as(() -> ProcessCluster.tail(records))
+                    .isZero();
         } finally {
             kcat.destroyForcibly();
         }
@@ -126,7 +153,9 @@ class BucketRestoreTest {
     /** Compares the records of each partition in order, and reports only the first difference. */
     private void assertWritten(List<String> read) {
         Comparator<String> byPartition = Comparator.comparing(line -> line.charAt(0));
-        assertIterableEquals(written.stream().sorted(byPartition).toList(), read.stream().sorted(byPartition).toList());
+        assertIterableEquals(
+                written.stream().sorted(byPartition).toList(),
+                read.stream().sorted(byPartition).toList());
     }
 
     private static String output(ProcessCluster.Result result) {

@@ -1,6 +1,4 @@
 package io.millrace.controller;
-import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.TieringRules;
 
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
@@ -12,8 +10,10 @@ import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
+import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.placement.ClusterReassignmentPlanner;

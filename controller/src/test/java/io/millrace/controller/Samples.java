@@ -1,5 +1,4 @@
 package io.millrace.controller;
-import io.millrace.controller.setting.Setting;
 
 import io.millrace.controller.config.BrokerConfiguration;
 import io.millrace.controller.config.ControllerSettings;
@@ -8,6 +7,7 @@ import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.setting.Setting;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;

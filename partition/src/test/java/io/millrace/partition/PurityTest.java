@@ -1,5 +1,4 @@
 package io.millrace.partition;
-import io.millrace.protocol.Bytes;
 
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -13,6 +12,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.record.TransactionMarker;
 

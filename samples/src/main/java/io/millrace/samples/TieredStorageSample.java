@@ -1,8 +1,9 @@
 package io.millrace.samples;
-import java.util.List;
+
 import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import java.util.List;
 import java.util.Map;
 
 /** A sample that reads a record from the object store. It needs a cluster such as {@code quickstart --tiered}. */
@@ -29,7 +30,8 @@ public final class TieredStorageSample {
         }
 
         List<String> values = Sample.readValues(client, TOPIC, offset, 1);
-        System.out.println(values + " came from " + client.admin().describeTopic(TOPIC).remoteUrl().orElseThrow());
+        System.out.println(values + " came from "
+                + client.admin().describeTopic(TOPIC).remoteUrl().orElseThrow());
         Sample.require(values.equals(List.of("archived")), "a consumer reads a record that has left the disk");
     }
 

@@ -1,5 +1,4 @@
 package io.millrace.samples;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
@@ -14,7 +13,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -24,7 +23,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 class SamplesTest {
     @RegisterExtension
     static final MillraceExtension CLUSTER = new MillraceExtension(
-            1, Map.of("millrace.remote-storage.url", Path.of("target/sample-store").toUri().toString()));
+            1,
+            Map.of(
+                    "millrace.remote-storage.url",
+                    Path.of("target/sample-store").toUri().toString()));
 
     static List<String> samples() throws IOException {
         Path root = Path.of("src/main/java/io/millrace/samples");

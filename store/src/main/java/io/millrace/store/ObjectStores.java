@@ -1,14 +1,15 @@
 package io.millrace.store;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.UUID;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
-import java.net.URISyntaxException;
-import java.net.URI;
-import java.io.IOException;
-import java.io.Closeable;
 
 /** The factory of object stores. Its errors never repeat a URL, which could contain a secret by mistake. */
 public final class ObjectStores {

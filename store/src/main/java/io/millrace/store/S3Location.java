@@ -1,9 +1,10 @@
 package io.millrace.store;
-import java.util.Optional;
-import java.util.TreeSet;
+
+import java.net.URI;
 import java.util.HashMap;
 import java.util.Map;
-import java.net.URI;
+import java.util.Optional;
+import java.util.TreeSet;
 
 /**
  * The validated parts of an {@code s3://} URL.
@@ -25,21 +26,24 @@ record S3Location(String bucket, String prefix, Map<String, String> options) {
             throw ObjectStores.invalid("expected a bucket after s3://; name a server with ?endpoint=http://host:port");
         }
         Map<String, String> options = new HashMap<>();
-        for (String option : uri.getQuery() == null ? new String[0] : uri.getQuery().split("&", -1)) {
+        for (String option :
+                uri.getQuery() == null ? new String[0] : uri.getQuery().split("&", -1)) {
             String[] parts = option.split("=", 2);
             String pattern = OPTIONS.get(parts[0]);
             if (pattern == null) {
                 throw ObjectStores.invalid("unknown option; the options are " + new TreeSet<>(OPTIONS.keySet()));
             } else if (parts.length < 2 || !parts[1].matches(pattern) || options.put(parts[0], parts[1]) != null) {
                 throw ObjectStores.invalid(parts[0] + " needs one value that matches " + pattern);
-            } else if (parts[0].equals("endpoint") && ObjectStores.parse(parts[1]).getHost() == null) {
+            } else if (parts[0].equals("endpoint")
+                    && ObjectStores.parse(parts[1]).getHost() == null) {
                 throw ObjectStores.invalid("the endpoint has no valid host name");
             }
         }
         if (options.containsKey("kms-key") && !"aws:kms".equals(options.get("sse"))) {
             throw ObjectStores.invalid("kms-key needs sse=aws:kms");
         }
-        return new S3Location(bucket, (uri.getPath() + "/").replaceAll("/+", "/").substring(1), Map.copyOf(options));
+        return new S3Location(
+                bucket, (uri.getPath() + "/").replaceAll("/+", "/").substring(1), Map.copyOf(options));
     }
 
     Optional<String> option(String name) {

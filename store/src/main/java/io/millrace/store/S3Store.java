@@ -1,45 +1,46 @@
 package io.millrace.store;
-import software.amazon.awssdk.services.s3.model.S3Object;
-import software.amazon.awssdk.services.s3.model.CommonPrefix;
-import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
-import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
-import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
-import software.amazon.awssdk.services.s3.model.S3Exception;
-import software.amazon.awssdk.services.s3.model.GetObjectRequest;
-import software.amazon.awssdk.services.s3.model.PutObjectRequest;
-import software.amazon.awssdk.utils.StringUtils;
-import software.amazon.awssdk.utils.Md5Utils;
-import software.amazon.awssdk.services.s3.S3ClientBuilder;
-import software.amazon.awssdk.services.s3.S3Client;
-import software.amazon.awssdk.regions.providers.AwsProfileRegionProvider;
-import software.amazon.awssdk.regions.providers.SystemSettingsRegionProvider;
-import software.amazon.awssdk.regions.providers.DefaultAwsRegionProviderChain;
-import software.amazon.awssdk.regions.providers.AwsRegionProviderChain;
-import software.amazon.awssdk.regions.Region;
-import software.amazon.awssdk.http.apache5.Apache5HttpClient;
-import software.amazon.awssdk.core.sync.RequestBody;
+
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.SocketException;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider;
+import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
+import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
 import software.amazon.awssdk.core.exception.ApiCallAttemptTimeoutException;
 import software.amazon.awssdk.core.exception.ApiCallTimeoutException;
 import software.amazon.awssdk.core.exception.RetryableException;
-import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
-import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
-import software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider;
-import java.util.function.Function;
-import java.util.Optional;
-import java.util.Objects;
-import java.util.TreeSet;
-import java.util.Set;
-import java.util.List;
-import java.time.Duration;
-import java.net.UnknownHostException;
-import java.net.SocketException;
-import java.net.URI;
-import java.io.ByteArrayInputStream;
-import java.io.DataInputStream;
-import java.io.InputStream;
-import java.io.IOException;
-import javax.net.ssl.SSLException;
-import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.http.apache5.Apache5HttpClient;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.regions.providers.AwsProfileRegionProvider;
+import software.amazon.awssdk.regions.providers.AwsRegionProviderChain;
+import software.amazon.awssdk.regions.providers.DefaultAwsRegionProviderChain;
+import software.amazon.awssdk.regions.providers.SystemSettingsRegionProvider;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.S3ClientBuilder;
+import software.amazon.awssdk.services.s3.model.CommonPrefix;
+import software.amazon.awssdk.services.s3.model.GetObjectRequest;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
+import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.model.PutObjectRequest;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.S3Object;
+import software.amazon.awssdk.utils.Md5Utils;
+import software.amazon.awssdk.utils.StringUtils;
 
 /**
  * A store in an S3 bucket. The first request creates the client.
@@ -98,7 +99,8 @@ final class S3Store implements ObjectStore {
         return call("s3:GetObject", key, s3 -> {
             try {
                 // The timeouts cover a transformer, but would not cover a returned stream.
-                return s3.getObject(request, (response, body) -> read(body, Math.min(lengthMax, response.contentLength())));
+                return s3.getObject(
+                        request, (response, body) -> read(body, Math.min(lengthMax, response.contentLength())));
             } catch (S3Exception e) {
                 if (e.statusCode() != 416) {
                     throw e;
@@ -122,7 +124,10 @@ final class S3Store implements ObjectStore {
     public void delete(String key) throws IOException {
         String path = pathOf(key);
         try {
-            call("s3:DeleteObject", key, s3 -> s3.deleteObject(it -> it.bucket(location.bucket()).key(path)));
+            call(
+                    "s3:DeleteObject",
+                    key,
+                    s3 -> s3.deleteObject(it -> it.bucket(location.bucket()).key(path)));
         } catch (MissingObjectException e) {
             // Unlike S3, some compatible stores report this.
         }
@@ -185,7 +190,9 @@ final class S3Store implements ObjectStore {
             problem = "the request timed out; " + advice;
         } catch (RuntimeException e) {
             Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
-            boolean hasSafeMessage = cause instanceof SocketException || cause instanceof UnknownHostException || cause instanceof SSLException;
+            boolean hasSafeMessage = cause instanceof SocketException
+                    || cause instanceof UnknownHostException
+                    || cause instanceof SSLException;
             problem = (hasSafeMessage ? cause.getMessage() : cause.getClass().getSimpleName()) + "; " + advice;
         }
         throw new IOException(action + " failed for " + urlOf(key) + ": " + problem);
@@ -195,15 +202,18 @@ final class S3Store implements ObjectStore {
         String code = Optional.ofNullable(e.awsErrorDetails().errorCode())
                 .filter(text -> text.matches("[\\w.]{1,64}"))
                 .orElse("error");
-        String advice = switch (code) {
-            case "NoSuchBucket" -> "create the bucket, or correct its name";
-            case "AccessDenied" -> "allow this action in the policies of the credentials, the bucket and the KMS key";
-            case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken" -> "check the credentials";
-            case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException" ->
-                "set ?region= in the URL to the bucket's region";
-            case "RequestTimeTooSkewed" -> "correct this machine's clock";
-            default -> "check the store and the options in its URL";
-        };
+        String advice =
+                switch (code) {
+                    case "NoSuchBucket" -> "create the bucket, or correct its name";
+                    case "AccessDenied" ->
+                        "allow this action in the policies of the credentials, the bucket and the KMS key";
+                    case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken" ->
+                        "check the credentials";
+                    case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException" ->
+                        "set ?region= in the URL to the bucket's region";
+                    case "RequestTimeTooSkewed" -> "correct this machine's clock";
+                    default -> "check the store and the options in its URL";
+                };
         return "HTTP " + e.statusCode() + " " + code + "; " + advice;
     }
 
@@ -220,18 +230,19 @@ final class S3Store implements ObjectStore {
         boolean hasEndpoint = location.option("endpoint").isPresent()
                 || System.getenv("AWS_ENDPOINT_URL_S3") != null
                 || System.getenv("AWS_ENDPOINT_URL") != null;
-        DefaultCredentialsProvider credentials = DefaultCredentialsProvider.builder().build();
+        DefaultCredentialsProvider credentials =
+                DefaultCredentialsProvider.builder().build();
         S3ClientBuilder builder = S3Client.builder()
                 .credentialsProvider(credentials)
                 .region(location.option("region").map(Region::of).orElseGet(() -> defaultRegion(hasEndpoint)))
-                .forcePathStyle(location.option("path-style").map(Boolean::valueOf).orElse(hasEndpoint))
+                .forcePathStyle(
+                        location.option("path-style").map(Boolean::valueOf).orElse(hasEndpoint))
                 // Many compatible stores lack the newer checksums and chunked uploads, but verify Content-MD5.
                 .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
                 .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
                 .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false))
-                .httpClientBuilder(Apache5HttpClient.builder()
-                        .maxConnections(CONNECTIONS)
-                        .socketTimeout(Duration.ofSeconds(15)))
+                .httpClientBuilder(
+                        Apache5HttpClient.builder().maxConnections(CONNECTIONS).socketTimeout(Duration.ofSeconds(15)))
                 .overrideConfiguration(requests -> requests.apiCallAttemptTimeout(attemptTimeout)
                         .apiCallTimeout(attemptTimeout.multipliedBy(2))
                         .retryStrategy(retries -> retries.maxAttempts(ATTEMPTS)));
@@ -242,7 +253,8 @@ final class S3Store implements ObjectStore {
     /** A custom endpoint rarely needs a region, so it is not worth a request to EC2's metadata service. */
     private static Region defaultRegion(boolean hasEndpoint) {
         AwsRegionProviderChain chain = hasEndpoint
-                ? new AwsRegionProviderChain(new SystemSettingsRegionProvider(), new AwsProfileRegionProvider(), () -> Region.US_EAST_1)
+                ? new AwsRegionProviderChain(
+                        new SystemSettingsRegionProvider(), new AwsProfileRegionProvider(), () -> Region.US_EAST_1)
                 : new DefaultAwsRegionProviderChain();
         return chain.getRegion();
     }

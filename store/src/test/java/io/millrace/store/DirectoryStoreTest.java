@@ -1,15 +1,17 @@
 package io.millrace.store;
-import org.junit.jupiter.api.Test;
-import java.util.stream.IntStream;
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
-import java.nio.file.Files;
-import java.nio.file.attribute.FileTime;
-import static org.assertj.core.api.Assertions.assertThatCode;
-import static org.assertj.core.api.Assertions.assertThat;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class DirectoryStoreTest extends ObjectStoreContract {
     private final Path root;
@@ -34,7 +36,8 @@ class DirectoryStoreTest extends ObjectStoreContract {
         store.put("a/b", BYTES, 1);
 
         for (String path : List.of("", "a", "a/b")) {
-            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(root.resolve(path)))).endsWith("------");
+            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(root.resolve(path))))
+                    .endsWith("------");
         }
     }
 
@@ -52,7 +55,8 @@ class DirectoryStoreTest extends ObjectStoreContract {
 
     @Test
     void removalOfEmptyDirectoriesDoesNotDisturbOtherRequests() throws IOException {
-        IntStream.range(0, 400).parallel().forEach(i -> assertThatCode(() -> ObjectStores.check(store, "a/b/c/")).doesNotThrowAnyException());
+        IntStream.range(0, 400).parallel().forEach(i -> assertThatCode(() -> ObjectStores.check(store, "a/b/c/"))
+                .doesNotThrowAnyException());
 
         assertThat(store.directories("")).isEmpty();
     }

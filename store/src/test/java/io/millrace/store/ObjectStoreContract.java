@@ -1,18 +1,20 @@
 package io.millrace.store;
-import java.lang.management.ManagementFactory;
-import org.junit.jupiter.api.Timeout;
-import java.io.IOException;
-import java.util.ArrayList;
-import java.util.List;
-import org.junit.jupiter.api.AfterEach;
-import java.util.Random;
-import org.junit.jupiter.api.Test;
-import java.util.Arrays;
-import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import java.lang.management.BufferPoolMXBean;
-import com.sun.management.ThreadMXBean;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.management.ThreadMXBean;
+import java.io.IOException;
+import java.lang.management.BufferPoolMXBean;
+import java.lang.management.ManagementFactory;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** The behavior that all stores share. */
 @Timeout(120)
@@ -59,7 +61,9 @@ abstract class ObjectStoreContract {
 
     private static long allocatedBytes() {
         return ((ThreadMXBean) ManagementFactory.getThreadMXBean()).getCurrentThreadAllocatedBytes()
-                + ManagementFactory.getPlatformMXBeans(BufferPoolMXBean.class).stream().mapToLong(BufferPoolMXBean::getMemoryUsed).sum();
+                + ManagementFactory.getPlatformMXBeans(BufferPoolMXBean.class).stream()
+                        .mapToLong(BufferPoolMXBean::getMemoryUsed)
+                        .sum();
     }
 
     @Test
@@ -75,7 +79,9 @@ abstract class ObjectStoreContract {
         store.delete("d/3");
 
         assertThat(keys("")).containsExactly("dd/4");
-        assertThatThrownBy(() -> store.get("d/3", 0, 1)).isInstanceOf(MissingObjectException.class).hasMessageContaining(store.urlOf("d/3"));
+        assertThatThrownBy(() -> store.get("d/3", 0, 1))
+                .isInstanceOf(MissingObjectException.class)
+                .hasMessageContaining(store.urlOf("d/3"));
     }
 
     @Test

@@ -1,28 +1,31 @@
 package io.millrace.store;
-import java.util.List;
-import org.junit.jupiter.api.AfterEach;
-import java.util.concurrent.CopyOnWriteArrayList;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
 import java.net.URI;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.net.InetSocketAddress;
-import org.junit.jupiter.params.provider.ValueSource;
-import java.io.OutputStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.io.IOException;
-import com.sun.net.httpserver.HttpServer;
-import com.sun.net.httpserver.Headers;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the S3 store with invalid URLs, and against a server that misbehaves. */
 @Timeout(60)
 class S3FaultTest {
     private final HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-    private final String url = "s3://bucket?endpoint=http://127.0.0.1:" + server.getAddress().getPort();
+    private final String url =
+            "s3://bucket?endpoint=http://127.0.0.1:" + server.getAddress().getPort();
 
     S3FaultTest() throws IOException {
         System.setProperty("aws.accessKeyId", "hunter2");
@@ -38,10 +41,24 @@ class S3FaultTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"/hunter2", "file://hunter2/a", "file:hunter2", "s3://a:hunter2/x@b", "s3://b?key=hunter2", "s3://b?sse=hunter2",
-        "s3://b?kms-key=hunter2", "s3://b?endpoint=http://a:hunter2%40host", "s3://b/hunter2%", "s3:///hunter2"})
+    @ValueSource(
+            strings = {
+                "/hunter2",
+                "file://hunter2/a",
+                "file:hunter2",
+                "s3://a:hunter2/x@b",
+                "s3://b?key=hunter2",
+                "s3://b?sse=hunter2",
+                "s3://b?kms-key=hunter2",
+                "s3://b?endpoint=http://a:hunter2%40host",
+                "s3://b/hunter2%",
+                "s3:///hunter2"
+            })
     void invalidUrlIsNotRepeated(String invalid) {
-        assertThatThrownBy(() -> ObjectStores.open(invalid)).hasMessageStartingWith("invalid object store URL").hasMessageNotContaining("hunter2").hasNoCause();
+        assertThatThrownBy(() -> ObjectStores.open(invalid))
+                .hasMessageStartingWith("invalid object store URL")
+                .hasMessageNotContaining("hunter2")
+                .hasNoCause();
     }
 
     @Test
@@ -50,18 +67,23 @@ class S3FaultTest {
         server.createContext("/", exchange -> {
             requests.add(exchange.getRequestHeaders());
             exchange.sendResponseHeaders(500, 0);
-            exchange.getResponseBody().write("<Error><Code>InternalError</Code><Message>hunter2</Message></Error>".getBytes(StandardCharsets.UTF_8));
+            exchange.getResponseBody()
+                    .write("<Error><Code>InternalError</Code><Message>hunter2</Message></Error>"
+                            .getBytes(StandardCharsets.UTF_8));
             exchange.close();
         });
 
         try (ObjectStore store = ObjectStores.open(url + "&sse=aws:kms&kms-key=alias/k")) {
             assertThatThrownBy(() -> store.put("a", new byte[] {'a', 'b'}, 1))
-                    .hasMessageContaining("s3://bucket/a: HTTP 500 InternalError").hasMessageNotContaining("hunter2").hasNoCause();
+                    .hasMessageContaining("s3://bucket/a: HTTP 500 InternalError")
+                    .hasMessageNotContaining("hunter2")
+                    .hasNoCause();
         }
         assertThat(requests).hasSize(3).allSatisfy(headers -> {
             assertThat(headers.getFirst("Content-MD5")).isEqualTo("DMF1ucDxtqgxw5niaXcmYQ==");
             assertThat(headers.getFirst("x-amz-server-side-encryption")).isEqualTo("aws:kms");
-            assertThat(headers.getFirst("x-amz-server-side-encryption-aws-kms-key-id")).isEqualTo("alias/k");
+            assertThat(headers.getFirst("x-amz-server-side-encryption-aws-kms-key-id"))
+                    .isEqualTo("alias/k");
         });
     }
 
@@ -94,7 +116,8 @@ class S3FaultTest {
 
         try (ObjectStore store = new S3Store(S3Location.of(URI.create(url)), Duration.ofMillis(700))) {
             assertThatThrownBy(() -> store.get("read", 0, 2)).hasMessageContaining("timed out");
-            assertThatThrownBy(() -> store.put("write", new byte[16 << 20], 16 << 20)).hasMessageContaining("timed out");
+            assertThatThrownBy(() -> store.put("write", new byte[16 << 20], 16 << 20))
+                    .hasMessageContaining("timed out");
         }
         assertThat(Thread.interrupted()).isFalse();
     }

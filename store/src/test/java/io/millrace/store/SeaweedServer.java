@@ -1,15 +1,16 @@
 package io.millrace.store;
-import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.TimeUnit;
-import java.util.Map;
-import java.util.Arrays;
-import java.util.ArrayList;
-import java.util.List;
-import java.nio.file.Path;
-import java.nio.file.Files;
+
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * A SeaweedFS process that serves one S3 bucket on loopback, with authentication. While it runs, its credentials are
@@ -39,10 +40,13 @@ public final class SeaweedServer implements AutoCloseable {
     /** Starts a server with its data and its log in a directory, and waits until the bucket is usable. */
     public static SeaweedServer start(Path directory) throws IOException {
         Files.createDirectories(directory);
-        Files.writeString(directory.resolve("s3.json"), """
+        Files.writeString(
+                directory.resolve("s3.json"),
+                """
                 {"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
                                  "credentials": [{"accessKey": "%s", "secretKey": "%s"}]}]}
-                """.formatted(ACCESS_KEY, SECRET_KEY));
+                """
+                        .formatted(ACCESS_KEY, SECRET_KEY));
         String fixed = "weed -logtostderr server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false"
                 + " -master.volumeSizeLimitMB=1024 -volume.max=64 -volume.minFreeSpace=0 -filer.localSocket=filer.sock"
                 + " -s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.localSocket=s3.sock";

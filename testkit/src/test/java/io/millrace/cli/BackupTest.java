@@ -266,7 +266,9 @@ class BackupTest {
         assertThat(cli(0, prune + " --older-than 1ms")).contains("deleted 1 restore point");
 
         assertThat(create()).contains("point 3", "copied 0 records");
-        assertThat(cli(0, "backup list --from " + directory)).startsWith("restore point 2").hasLineCount(2);
+        assertThat(cli(0, "backup list --from " + directory))
+                .startsWith("restore point 2")
+                .hasLineCount(2);
         assertThat(restore(1, "--point 1")).contains("points 2 to 3");
         restore(0, "--topic pruned --point 2");
         assertThat(read(to, "pruned", 0)).isEqualTo(read(from, "pruned", 0));
@@ -338,7 +340,7 @@ class BackupTest {
                 .contains("is not empty");
         try (var file = FileChannel.open(directory.resolve("lock"), StandardOpenOption.WRITE)) {
             file.lock();
-assertThat(cli(1, "backup prune --keep 1 --from " + directory)).contains("is writing to");
+            assertThat(cli(1, "backup prune --keep 1 --from " + directory)).contains("is writing to");
             assertThat(cli(source, 1, "backup create --to " + directory)).contains("is writing to");
         }
     }

@@ -1,5 +1,4 @@
 package io.millrace.cli;
-import io.millrace.testkit.EmbeddedCluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -26,6 +25,7 @@ import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -433,8 +433,7 @@ class ExtremeRecordsTest {
                 new PrintStream(out, true, StandardCharsets.UTF_8),
                 Map.of(),
                 false);
-        int actual =
-                MillraceCli.run(console, (command + " -b " + cluster.bootstrap()).split(" "));
+        int actual = MillraceCli.run(console, (command + " -b " + cluster.bootstrap()).split(" "));
         String output = out.toString(StandardCharsets.UTF_8);
         assertThat(actual).as("%s: %s", command, output).isEqualTo(status);
         return output;

@@ -1,57 +1,59 @@
 package io.millrace.cli;
-import java.nio.file.Path;
-import java.io.IOException;
-import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.api.Test;
-import java.util.stream.Stream;
-import io.millrace.protocol.Bytes;
-import java.util.function.BiFunction;
-import java.util.List;
-import org.junit.jupiter.api.Timeout;
-import java.net.URI;
-import io.millrace.client.common.MillraceException;
-import java.util.stream.IntStream;
-import java.util.Collections;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.grpc.ManagedChannelBuilder;
-import io.millrace.protocol.v1.MessageServiceGrpc;
-import java.time.Duration;
-import org.junit.jupiter.api.BeforeAll;
-import java.util.function.Supplier;
-import java.util.function.BooleanSupplier;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.AfterAll;
-import java.util.Locale;
-import io.millrace.protocol.v1.SubscribeRequest;
-import java.util.concurrent.TimeUnit;
-import io.millrace.client.common.ErrorCode;
-import java.util.concurrent.CompletableFuture;
-import java.util.Map;
-import org.junit.jupiter.api.io.TempDir;
-import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.client.MillraceClient;
-import java.util.concurrent.locks.LockSupport;
-import io.millrace.protocol.v1.FetchRequest;
-import org.apache.kafka.common.serialization.StringDeserializer;
-import java.nio.file.Files;
-import org.apache.kafka.clients.consumer.KafkaConsumer;
-import java.util.ArrayList;
-import io.millrace.protocol.TopicPartition;
-import io.millrace.client.consumer.ConsumerSettings;
-import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.producer.ProducerRecord;
-import org.junit.jupiter.api.TestMethodOrder;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.SubscribeRequest;
+import io.millrace.testkit.EmbeddedCluster;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.AdminClient;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
-import org.apache.kafka.clients.admin.OffsetSpec;
-import org.apache.kafka.clients.admin.AdminClient;
-import java.io.RandomAccessFile;
-import java.net.http.HttpResponse;
-import java.net.http.HttpRequest;
-import java.net.http.HttpClient;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Reads records that are only in a directory store, with every kind of reader. */
 @Timeout(60)
@@ -72,7 +74,8 @@ class TieredReadersTest {
     @BeforeAll
     static void start(@TempDir Path directory) {
         store = directory.resolve("store");
-        cluster = EmbeddedCluster.start(1, Map.of("millrace.remote-storage.url", store.toUri().toString(), "millrace.cleanup-interval", "1s"));
+        cluster = EmbeddedCluster.start(
+                1, Map.of("millrace.remote-storage.url", store.toUri().toString(), "millrace.cleanup-interval", "1s"));
         client = cluster.client();
         client.admin().createTopic("local", 1, 1);
         Map<String, Integer> topics = Map.of("intact", 1, "missing", 1, "outage", 1, "hanging", 1, "wide", WIDE);
@@ -82,8 +85,8 @@ class TieredReadersTest {
                 "local.retention.bytes", "0",
                 "segment.ms", "1");
         topics.forEach((topic, count) -> client.admin().createTopic(topic, count, 1, tiered));
-        BiFunction<String, Long, Stream<ProducerRecord>> toAll = (value, time) -> topics.keySet().stream()
-                .flatMap(topic -> IntStream.range(0, topics.get(topic))
+        BiFunction<String, Long, Stream<ProducerRecord>> toAll =
+                (value, time) -> topics.keySet().stream().flatMap(topic -> IntStream.range(0, topics.get(topic))
                         .mapToObj(i -> new ProducerRecord(topic, i, null, Bytes.utf8(value), time, List.of())));
         try (var producer = client.transactionalProducer("history")) {
             producer.initTransactions();
@@ -102,7 +105,6 @@ class TieredReadersTest {
             toAll.apply("tail", TIME + 1).map(producer::send).toList().forEach(CompletableFuture::join);
             producer.send(ProducerRecord.of("local", Bytes.utf8("local"))).join();
         }
-        
     }
 
     @AfterAll
@@ -113,8 +115,9 @@ class TieredReadersTest {
     @ParameterizedTest
     @EnumSource
     void consumersSeeOneLog(IsolationLevel isolation) {
-        List<String> expected =
-                isolation == IsolationLevel.READ_COMMITTED ? List.of("kept", "tail") : List.of("kept", "aborted", "tail");
+        List<String> expected = isolation == IsolationLevel.READ_COMMITTED
+                ? List.of("kept", "tail")
+                : List.of("kept", "aborted", "tail");
         try (var kafka = kafka(isolation, "intact", "wide");
                 var consumer = client.newConsumer(ConsumerSettings.DEFAULT.withIsolationLevel(isolation))) {
             List<String> all = take((1 + WIDE) * expected.size(), () -> poll(kafka));
@@ -129,11 +132,14 @@ class TieredReadersTest {
 
     @Test
     void grpcReadsRemoteRecordsFromAFewPartitionsAtATime() {
-        var channel = ManagedChannelBuilder.forTarget(cluster.bootstrap()).usePlaintext().build();
+        var channel = ManagedChannelBuilder.forTarget(cluster.bootstrap())
+                .usePlaintext()
+                .build();
         try {
             var messages = MessageServiceGrpc.newBlockingStub(channel);
             var fetch = FetchRequest.newBuilder().setMaxWaitMillis(10_000);
-            IntStream.range(0, WIDE).forEach(i -> fetch.addPartitionsBuilder().setTopic("wide").setPartition(i));
+            IntStream.range(0, WIDE)
+                    .forEach(i -> fetch.addPartitionsBuilder().setTopic("wide").setPartition(i));
             assertThat(messages.fetch(fetch.build()).getPartitionsList())
                     .filteredOn(partition -> partition.getRecordsCount() > 0)
                     .hasSizeBetween(1, 4);
@@ -158,7 +164,9 @@ class TieredReadersTest {
                 OffsetSpec.forTimestamp(TIME),
                 OffsetSpec.maxTimestamp());
         try (var admin = AdminClient.create(Map.of("bootstrap.servers", cluster.bootstrap()))) {
-            assertThat(specs).map(spec -> offset(admin, "intact", spec)).containsExactly(TAIL, TAIL - 1, TAIL, 0L, 0L, 2L);
+            assertThat(specs)
+                    .map(spec -> offset(admin, "intact", spec))
+                    .containsExactly(TAIL, TAIL - 1, TAIL, 0L, 0L, 2L);
             assertThat(specs).map(spec -> offset(admin, "local", spec)).containsExactly(0L, -1L, -1L, 0L, 0L, 0L);
         }
     }
@@ -166,10 +174,15 @@ class TieredReadersTest {
     @Test
     @Order(Integer.MAX_VALUE) // The backup loads every topic into the cache.
     void toolsReadAndDescribeTheRemoteLog(@TempDir Path backup) {
-        assertThat(client.admin().traceMessage(new TopicPartition("intact", 0), 2).summary()).contains("aborted");
+        assertThat(client.admin()
+                        .traceMessage(new TopicPartition("intact", 0), 2)
+                        .summary())
+                .contains("aborted");
         assertThat(httpFetch("intact").statusCode()).isEqualTo(200);
         assertThat(cli("backup create --to " + backup)).contains("30 records");
-        assertThat(cli("topic describe intact")).contains("Tiered to file:").containsPattern("LAG\n0 +4 +4 +\\d+ +[1-9]");
+        assertThat(cli("topic describe intact"))
+                .contains("Tiered to file:")
+                .containsPattern("LAG\n0 +4 +4 +\\d+ +[1-9]");
         assertThat(cli("topic describe intact --json")).contains("\"remoteUrl\":\"file:", "\"localStartOffset\":4");
         assertThat(cli("topic describe local")).doesNotContain("Tiered");
         assertThat(List.of("bytes", "pending_bytes", "uploaded_bytes_total")).allMatch(name -> metric(name) > 0);
@@ -227,7 +240,8 @@ class TieredReadersTest {
     void hangingDownloadDelaysNoOtherPartition(@TempDir Path aside) throws Exception {
         Path object = firstObject("hanging");
         Path copy = Files.move(object, aside.resolve("copy"));
-        assertThat(new ProcessBuilder("mkfifo", object.toString()).start().waitFor()).isZero();
+        assertThat(new ProcessBuilder("mkfifo", object.toString()).start().waitFor())
+                .isZero();
         double failures = metric("read_failures_total");
         try (var kafka = kafka(IsolationLevel.READ_COMMITTED, "hanging", "local", "intact")) {
             assertThat(take(3, () -> poll(kafka))).containsExactlyInAnyOrder("local", "kept", "tail");
@@ -240,11 +254,13 @@ class TieredReadersTest {
     }
 
     private static Stream<TopicDescription.RemoteLogDescription> remoteLogs(String topic) {
-        return client.admin().describeTopic(topic).partitions().stream().map(it -> it.remote().orElseThrow());
+        return client.admin().describeTopic(topic).partitions().stream()
+                .map(it -> it.remote().orElseThrow());
     }
 
     private static Path firstObject(String topic) throws IOException {
-        Path directory = Path.of(URI.create(client.admin().describeTopic(topic).remoteUrl().orElseThrow()));
+        Path directory = Path.of(
+                URI.create(client.admin().describeTopic(topic).remoteUrl().orElseThrow()));
         try (Stream<Path> objects = Files.list(directory.resolve("0/data"))) {
             return objects.min(Path::compareTo).orElseThrow();
         }
@@ -253,10 +269,14 @@ class TieredReadersTest {
     /** Without a reset policy, the consumer throws on OFFSET_OUT_OF_RANGE. */
     private static KafkaConsumer<String, String> kafka(IsolationLevel isolation, String... topics) {
         Map<String, Object> settings = Map.of(
-                "bootstrap.servers", cluster.bootstrap(),
-                "isolation.level", isolation.name().toLowerCase(Locale.ROOT),
-                "fetch.max.wait.ms", "50",
-                "auto.offset.reset", "none");
+                "bootstrap.servers",
+                cluster.bootstrap(),
+                "isolation.level",
+                isolation.name().toLowerCase(Locale.ROOT),
+                "fetch.max.wait.ms",
+                "50",
+                "auto.offset.reset",
+                "none");
         var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
         consumer.assign(Stream.of(topics)
                 .flatMap(topic -> consumer.partitionsFor(topic).stream())
@@ -274,7 +294,10 @@ class TieredReadersTest {
 
     private static long offset(AdminClient admin, String topic, OffsetSpec spec) throws Exception {
         var partition = new org.apache.kafka.common.TopicPartition(topic, 0);
-        return admin.listOffsets(Map.of(partition, spec)).partitionResult(partition).get().offset();
+        return admin.listOffsets(Map.of(partition, spec))
+                .partitionResult(partition)
+                .get()
+                .offset();
     }
 
     private static <T> List<T> take(int count, Supplier<Iterable<T>> poll) {
@@ -309,7 +332,8 @@ class TieredReadersTest {
     }
 
     private static String get(String path) {
-        HttpResponse<String> response = send(HttpRequest.newBuilder(cluster.http(1).resolve(path)));
+        HttpResponse<String> response =
+                send(HttpRequest.newBuilder(cluster.http(1).resolve(path)));
         assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
         return response.body();
     }

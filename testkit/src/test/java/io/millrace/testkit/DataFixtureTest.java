@@ -1,9 +1,7 @@
 package io.millrace.testkit;
-import java.util.HashMap;
-import org.junit.jupiter.api.io.TempDir;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TransactionDescription;
@@ -29,6 +27,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -41,6 +40,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -65,7 +65,8 @@ class DataFixtureTest {
     @ParameterizedTest
     @MethodSource("levels")
     void fixtureKeepsItsContents(int level, @TempDir Path store) throws IOException {
-        try (EmbeddedCluster cluster = EmbeddedCluster.stopped(Map.of(STORE_URL, store.toUri().toString()));
+        try (EmbeddedCluster cluster =
+                        EmbeddedCluster.stopped(Map.of(STORE_URL, store.toUri().toString()));
                 MillraceClient client = cluster.client()) {
             unzip(fixture(level), cluster.dataDirectory(1));
             if (level >= FeatureRange.TIERED_STORAGE) {
@@ -148,7 +149,7 @@ class DataFixtureTest {
         settings.put(STORE_URL, store.toUri().toString());
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1, settings);
                 MillraceClient client = cluster.client()) {
-            
+
             for (String topic : List.of("orders", "routed", "payments", "reminders")) {
                 client.admin().createTopic(topic, 1, 1);
             }

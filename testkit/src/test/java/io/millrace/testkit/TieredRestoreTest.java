@@ -1,49 +1,51 @@
 package io.millrace.testkit;
-import java.io.IOException;
-import java.io.InputStream;
-import java.util.Objects;
-import java.io.PrintStream;
-import io.millrace.client.admin.TopicRestore;
-import java.nio.file.Files;
-import java.util.function.BooleanSupplier;
-import java.util.ArrayList;
-import java.util.stream.Stream;
-import java.net.Socket;
-import java.io.ByteArrayOutputStream;
-import org.junit.jupiter.api.AfterAll;
-import java.nio.ByteBuffer;
-import org.junit.jupiter.api.io.TempDir;
-import io.millrace.protocol.Bytes;
-import org.junit.jupiter.api.BeforeAll;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.millrace.broker.recovery.OfflineTools;
 import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.TopicRestore;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.protocol.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.UUID;
-import java.util.Map;
-import java.net.URI;
+import java.util.ArrayList;
 import java.util.List;
-import io.millrace.client.MillraceClient;
-import org.junit.jupiter.api.Test;
-import io.millrace.cli.support.Console;
-import org.apache.kafka.common.requests.RequestHeader;
-import org.apache.kafka.common.requests.AlterConfigsRequest;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Timeout;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.Producer;
-import io.millrace.client.producer.TransactionalProducer;
-import io.millrace.client.consumer.PartitionReader;
-import org.apache.kafka.common.serialization.StringDeserializer;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.AdminClient;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.Config;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.config.ConfigResource;
-import org.apache.kafka.clients.admin.AlterConfigOp;
-import org.apache.kafka.clients.admin.ConfigEntry;
-import org.apache.kafka.clients.admin.Config;
-import org.apache.kafka.clients.admin.AdminClient;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.apache.kafka.common.requests.AlterConfigsRequest;
+import org.apache.kafka.common.requests.RequestHeader;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Two clusters that share a directory store. The source has uploaded "orders" in a later term than the first. */
 @Tag("slow")
@@ -91,7 +93,8 @@ class TieredRestoreTest {
             producer.beginTransaction();
             producer.send(record("orders", "aborted")).join();
             producer.abortTransaction();
-            producer.inTransaction(transaction -> transaction.send(record("orders", "b")).join());
+            producer.inTransaction(
+                    transaction -> transaction.send(record("orders", "b")).join());
         }
         awaitOnlyRemote(from, "orders", 5);
     }
@@ -110,7 +113,8 @@ class TieredRestoreTest {
                 .containsPattern("0 +0 +5\\s+1 +0 +0")
                 .doesNotContain("no manifest");
         assertThat(to.admin().describeTopic("read").partitions().get(0).leaderTerm())
-                .isLessThan(from.admin().describeTopic("orders").partitions().get(0).leaderTerm());
+                .isLessThan(
+                        from.admin().describeTopic("orders").partitions().get(0).leaderTerm());
 
         assertThat(consumeAndCommit(1)).containsExactly("0:a");
         write(to, "read", "c");
@@ -130,7 +134,8 @@ class TieredRestoreTest {
     void logDumpListsTopicsAndPrintsRecords() {
         String topic = urlOf(from, "orders");
         assertThat(dump(store).lines()).contains(topic);
-        assertThat(dump(URI.create(topic).resolve("..").toString().replace("file:", "file://")).lines())
+        assertThat(dump(URI.create(topic).resolve("..").toString().replace("file:", "file://"))
+                        .lines())
                 .containsExactly(topic);
         assertThat(dump(topic)).startsWith("{\"partition\":0,\"offset\":0,").hasLineCount(2);
         assertThat(dump(topic + "0", "--format=value", "--uncommitted", "--from-offset=1"))
@@ -163,7 +168,6 @@ class TieredRestoreTest {
     }
 
     @Test
-    
     void copiesOfARestoredTopicDoNotGetItsSource(@TempDir Path backup) throws Exception {
         Map<String, String> configs = to.admin()
                 .restoreTopic(new TopicRestore(urlOf(from, "orders"), "", "copied", 1, Map.of()))
@@ -173,11 +177,14 @@ class TieredRestoreTest {
                 .hasMessageContaining("remote.restore.source is set only by");
         try (AdminClient kafka = AdminClient.create(Map.of("bootstrap.servers", target.bootstrap()))) {
             var topic = new ConfigResource(ConfigResource.Type.TOPIC, "copied");
-            Config described = Objects.requireNonNull(kafka.describeConfigs(List.of(topic)).all().get().get(topic));
+            Config described = Objects.requireNonNull(
+                    kafka.describeConfigs(List.of(topic)).all().get().get(topic));
             assertThat(described.entries()).extracting(ConfigEntry::name).doesNotContain("remote.restore.source");
             for (String name : List.of("remote.restore.source", "remote.storage.enable")) {
                 var removal = new AlterConfigOp(new ConfigEntry(name, ""), AlterConfigOp.OpType.DELETE);
-                assertThatThrownBy(() -> kafka.incrementalAlterConfigs(Map.of(topic, List.of(removal))).all().get())
+                assertThatThrownBy(() -> kafka.incrementalAlterConfigs(Map.of(topic, List.of(removal)))
+                                .all()
+                                .get())
                         .hasMessageContainingAll("InvalidConfigurationException", name + " cannot be");
             }
         }
@@ -193,7 +200,8 @@ class TieredRestoreTest {
         awaitOnlyRemote(from, "copied", 5);
         assertThat(dump(urlOf(from, "copied"), "--format=value")).isEqualTo("a\nb\n");
         try (EmbeddedCluster plain = EmbeddedCluster.start()) {
-            assertThat(cli(plain, "backup restore --topic copied --from " + backup)).contains("copied is not tiered", URL);
+            assertThat(cli(plain, "backup restore --topic copied --from " + backup))
+                    .contains("copied is not tiered", URL);
         }
     }
 
@@ -206,7 +214,11 @@ class TieredRestoreTest {
 
     /** Waits until partition 0 has uploaded the records before an offset, and has deleted its own copy of them. */
     static void awaitOnlyRemote(MillraceClient client, String topic, long offset) {
-        await(client, topic, () -> client.admin().describeTopic(topic).partitions().get(0).remote()
+        await(client, topic, () -> client.admin()
+                .describeTopic(topic)
+                .partitions()
+                .get(0)
+                .remote()
                 .filter(remote -> remote.localStartOffset() >= offset)
                 .isPresent());
     }
@@ -254,8 +266,10 @@ class TieredRestoreTest {
 
     private static String dump(String... arguments) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        String[] all = Stream.concat(Stream.of("log", "dump"), Stream.of(arguments)).toArray(String[]::new);
-        assertThat(OfflineTools.run(new PrintStream(out, true, UTF_8), System.err, all)).isZero();
+        String[] all =
+                Stream.concat(Stream.of("log", "dump"), Stream.of(arguments)).toArray(String[]::new);
+        assertThat(OfflineTools.run(new PrintStream(out, true, UTF_8), System.err, all))
+                .isZero();
         return out.toString(UTF_8);
     }
 
@@ -268,8 +282,13 @@ class TieredRestoreTest {
                         Map.of(new ConfigResource(ConfigResource.Type.TOPIC, topic), entries), false)
                 .build();
         ByteBuffer bytes = request.serializeWithHeader(new RequestHeader(request.apiKey(), request.version(), "", 1));
-        try (Socket socket = new Socket("127.0.0.1", URI.create("//" + target.bootstrap()).getPort())) {
-            socket.getOutputStream().write(ByteBuffer.allocate(4 + bytes.limit()).putInt(bytes.limit()).put(bytes).array());
+        try (Socket socket =
+                new Socket("127.0.0.1", URI.create("//" + target.bootstrap()).getPort())) {
+            socket.getOutputStream()
+                    .write(ByteBuffer.allocate(4 + bytes.limit())
+                            .putInt(bytes.limit())
+                            .put(bytes)
+                            .array());
             assertThat(socket.getInputStream().read()).isNotNegative();
         }
     }
@@ -277,7 +296,8 @@ class TieredRestoreTest {
     private static String cli(EmbeddedCluster cluster, String command) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         Map<String, String> environment = Map.of("XDG_CONFIG_HOME", directory.toString());
-        var console = new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
+        var console =
+                new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
         assertThat(MillraceCli.run(console, (command + " -b " + cluster.bootstrap()).split(" ", -1)))
                 .as("%s", out)
                 .isZero();

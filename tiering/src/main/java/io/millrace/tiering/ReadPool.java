@@ -1,5 +1,4 @@
 package io.millrace.tiering;
-import java.util.concurrent.atomic.LongAdder;
 
 import io.millrace.partition.dispatch.FairExecutor;
 import io.millrace.partition.dispatch.Tenant;
@@ -14,6 +13,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
  * The threads of remote reads, shared fairly among topics. A response for several partitions waits for its slowest

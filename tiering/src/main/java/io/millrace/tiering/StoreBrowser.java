@@ -1,19 +1,20 @@
 package io.millrace.tiering;
+
+import io.millrace.store.ObjectStore;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
 import java.util.NavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.stream.IntStream;
-import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.Executors;
-import java.util.Comparator;
+import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import io.millrace.store.ObjectStore;
-import java.util.List;
-import java.io.IOException;
-import java.util.concurrent.Future;
-import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.IntStream;
 
 /** The search for topics and partitions in a store, for restores and offline tools. All methods block. */
 public final class StoreBrowser {
@@ -28,7 +29,8 @@ public final class StoreBrowser {
     private static final Pattern DIRECTORY = Pattern.compile("((?!\\.\\.?/)[\\w.-]{1,255}/){0," + TOPIC_DEPTH + "}");
 
     /** A summary of a partition's latest manifest. {@code firstObjectMillis} is the largest long if it is empty. */
-    public record StoredPartition(RemoteManifest.Topic topic, long startOffset, long endOffset, long firstObjectMillis) {}
+    public record StoredPartition(
+            RemoteManifest.Topic topic, long startOffset, long endOffset, long firstObjectMillis) {}
 
     /** A topic's directory, with those partitions that have a manifest. There is at least one. */
     public record StoredTopic(String directory, String url, NavigableMap<Integer, StoredPartition> partitions) {
@@ -86,7 +88,8 @@ public final class StoreBrowser {
     public StoredTopic findSource(String url, String name, String ownClusterId) throws IOException {
         String root = store.urlOf("");
         String wanted = directoryUrl(url);
-        if (!wanted.startsWith(root) || !DIRECTORY.matcher(wanted.substring(root.length())).matches()) {
+        if (!wanted.startsWith(root)
+                || !DIRECTORY.matcher(wanted.substring(root.length())).matches()) {
             throw new IOException("the URL must be the brokers' object store, " + root
                     + ", or the directory of a cluster or a topic in it");
         }
@@ -104,7 +107,9 @@ public final class StoreBrowser {
                         .filter(topic -> name.isEmpty() || topic.name().equals(name))
                         .isPresent())
                 .toList();
-        List<String> foreign = named.stream().filter(key -> !key.startsWith(ownClusterId + "/")).toList();
+        List<String> foreign = named.stream()
+                .filter(key -> !key.startsWith(ownClusterId + "/"))
+                .toList();
         if (named.isEmpty()) {
             throw new IOException("no such topic in " + wanted + ". 'millrace log dump URL' lists the topics");
         } else if (foreign.isEmpty()) {

@@ -1,26 +1,27 @@
 package io.millrace.tiering;
-import io.millrace.partition.replica.remote.RemoteLog;
-import io.millrace.partition.replica.remote.UploadRound;
-import java.io.IOException;
-import java.util.Optional;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import java.util.Arrays;
-import io.millrace.partition.raft.model.Payload;
-import java.util.List;
-import org.junit.jupiter.api.Test;
-import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.replica.remote.DamagedObjectException;
-import java.util.Random;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import org.junit.jupiter.params.provider.ValueSource;
-import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.raft.model.Entry;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.millrace.partition.raft.model.EntryType;
-import org.jspecify.annotations.Nullable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.remote.DamagedObjectException;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.UploadRound;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ArchiverTest {
     private static final RemotePartition PARTITION = Fixtures.partition("old", 1, Optional.empty());
@@ -54,7 +55,8 @@ class ArchiverTest {
     @ParameterizedTest
     @ValueSource(ints = {300_000, 1_200_000})
     void objectWithSeveralBlocksKeepsBytesFlagsAndTimestamps(int valueBytes) throws IOException {
-        var prepared = archiver.prepare(PARTITION, Fixtures.round(upload(null, 0, 0), 0, 8), Fixtures.endlessLog(valueBytes));
+        var prepared =
+                archiver.prepare(PARTITION, Fixtures.round(upload(null, 0, 0), 0, 8), Fixtures.endlessLog(valueBytes));
         RemoteManifest manifest = reader.manifest(prepared.pointer().key());
 
         assertThat(reader.index(manifest.objects().get(0))).hasSizeGreaterThan(2);
@@ -82,7 +84,8 @@ class ArchiverTest {
     @Test
     void restoreRefusesASourceThatIsAbsentOrHasLostItsManifest() throws IOException {
         RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
-        MemoryStore.Action restore = () -> archiver.prepare(restored, Fixtures.round(null, 0, 0), Fixtures.endlessLog(1));
+        MemoryStore.Action restore =
+                () -> archiver.prepare(restored, Fixtures.round(null, 0, 0), Fixtures.endlessLog(1));
 
         assertThatThrownBy(restore::run).hasMessageContaining("does not exist");
         store.delete(upload(null, 0, 2).key());
@@ -107,7 +110,8 @@ class ArchiverTest {
     }
 
     /** Runs complete rounds that each upload one record. */
-    private ManifestPointer upload(@Nullable ManifestPointer base, long startOffset, long endOffset) throws IOException {
+    private ManifestPointer upload(@Nullable ManifestPointer base, long startOffset, long endOffset)
+            throws IOException {
         UploadRound round = Fixtures.round(base, startOffset, base == null ? 0 : base.endOffset() + 1);
         var prepared = archiver.prepare(PARTITION, round, Fixtures.endlessLog(1));
         archiver.collect(PARTITION, prepared);
@@ -119,7 +123,8 @@ class ArchiverTest {
         assertThat(List.of(manifest.startOffset(), manifest.endOffset())).containsExactly(start, end);
         for (long offset = start; offset < end; offset++) {
             RemoteLog.Batches read = reader.read(manifest, offset, 1);
-            assertThat(read.slice()).isEqualTo(Fixtures.endlessLog(valueBytes).read(offset).slice());
+            assertThat(read.slice())
+                    .isEqualTo(Fixtures.endlessLog(valueBytes).read(offset).slice());
             assertThat(read.isAborted().test(read.slice().batches().get(0))).isEqualTo(offset % 3 == 0);
             assertThat(reader.findTimestamp(manifest.objects(), offset, start, end))
                     .contains(new OffsetAndTimestamp(offset, offset));

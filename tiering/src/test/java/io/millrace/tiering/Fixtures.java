@@ -1,21 +1,22 @@
 package io.millrace.tiering;
-import java.util.TreeMap;
-import io.millrace.partition.raft.log.Retention;
+
 import io.millrace.partition.producer.Generation;
-import org.jspecify.annotations.Nullable;
-import io.millrace.protocol.Bytes;
-import io.millrace.partition.replica.remote.RemoteLog;
-import java.util.Optional;
-import io.millrace.partition.replica.remote.LocalBatches;
-import io.millrace.partition.replica.remote.UploadRound;
-import io.millrace.partition.replica.api.LogSlice;
-import java.util.UUID;
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.producer.ManifestPointer;
-import java.util.List;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.remote.LocalBatches;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** Batches and partitions for tests. */
 final class Fixtures {
@@ -56,7 +57,8 @@ final class Fixtures {
 
     /** Returns the successor of a committed round, without retention. */
     static UploadRound round(@Nullable ManifestPointer base, long startOffset, long endOffset) {
-        Generation generation = new Generation(1, base == null ? 1 : base.generation().sequence() + 1);
+        Generation generation =
+                new Generation(1, base == null ? 1 : base.generation().sequence() + 1);
         return new UploadRound(generation, base, startOffset, endOffset, 16 << 20, Retention.FOREVER, 0, 0, false);
     }
 }

@@ -1,19 +1,25 @@
 package io.millrace.tiering;
-import java.util.NavigableMap;
+
+import io.millrace.store.MissingObjectException;
+import io.millrace.store.ObjectStore;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
-import io.millrace.store.ObjectStore;
-import io.millrace.store.MissingObjectException;
-import java.io.IOException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** An object store in memory, whose requests a test can fail, block and delay. Thread-safe. */
 final class MemoryStore implements ObjectStore {
-    enum Request { PUT, GET, DELETE, LIST }
+    enum Request {
+        PUT,
+        GET,
+        DELETE,
+        LIST
+    }
 
     interface Action {
         void run() throws IOException;

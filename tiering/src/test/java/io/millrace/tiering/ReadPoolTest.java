@@ -1,13 +1,14 @@
 package io.millrace.tiering;
-import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.time.Duration;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import org.junit.jupiter.api.Timeout;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 class ReadPoolTest {
     @Test
@@ -25,7 +26,9 @@ class ReadPoolTest {
             assertThat(pool.submit("other", started::incrementAndGet)).isCompletedExceptionally();
 
             probe.complete("read");
-            while (!pool.submit("orders", () -> true).exceptionally(failure -> false).join()) {
+            while (!pool.submit("orders", () -> true)
+                    .exceptionally(failure -> false)
+                    .join()) {
                 assertThat(Thread.interrupted()).as("timed out").isFalse();
             }
             assertThat(started).as("reads during the probe").hasValue(0);

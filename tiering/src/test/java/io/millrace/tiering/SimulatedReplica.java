@@ -1,30 +1,31 @@
 package io.millrace.tiering;
-import java.util.Optional;
-import java.util.NavigableMap;
-import io.millrace.partition.raft.model.EntryType;
-import java.io.IOException;
-import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.replica.api.LogSlice;
-import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.replica.remote.LocalBatches;
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.log.segment.SegmentSummary;
+
 import io.millrace.partition.producer.AbortedTransactions;
-import io.millrace.partition.replica.remote.TieringPolicy;
-import java.util.Random;
-import java.util.ArrayList;
-import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.raft.log.segment.OffsetReader;
-import java.util.TreeMap;
-import io.millrace.partition.replica.remote.UploadScheduler;
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import java.util.List;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.partition.replica.recovery.LogUpdates;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.remote.LocalBatches;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.protocol.record.RecordBatch;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** A model of a replica's log, with the production state machine, snapshots and rule for local deletion. */
 final class SimulatedReplica {
@@ -64,7 +65,9 @@ final class SimulatedReplica {
     }
 
     long offsetAfter(long index) {
-        return index == snapshotIndex ? snapshotOffset : Objects.requireNonNull(log.get(index)).nextOffset();
+        return index == snapshotIndex
+                ? snapshotOffset
+                : Objects.requireNonNull(log.get(index)).nextOffset();
     }
 
     long localStartOffset() {
@@ -82,7 +85,8 @@ final class SimulatedReplica {
     /** Segments end at random, so their boundaries differ between replicas. */
     private void append(Entry entry) {
         List<RecordBatch> batches = batchesOf(entry);
-        long next = batches.isEmpty() ? offsetAfter(lastIndex()) : batches.get(0).nextOffset();
+        long next =
+                batches.isEmpty() ? offsetAfter(lastIndex()) : batches.get(0).nextOffset();
         log.put(entry.index(), new Stored(entry, batches, next, random.nextInt(8) == 0));
         LogUpdates.append(entry, state);
     }
@@ -140,7 +144,8 @@ final class SimulatedReplica {
             }
             long index = stored.entry().index();
             if (stored.endsSegment() || index == lastIndex()) {
-                segments.add(new SegmentSummary(previous + 1, index, offsetAfter(previous), stored.nextOffset(), bytes, millis));
+                segments.add(new SegmentSummary(
+                        previous + 1, index, offsetAfter(previous), stored.nextOffset(), bytes, millis));
                 previous = index;
                 bytes = 0;
                 millis = OffsetReader.NO_TIMESTAMP;
@@ -152,12 +157,14 @@ final class SimulatedReplica {
     void deleteUploaded(TieringPolicy policy, long nowMillis, boolean needsSpace) {
         ManifestPointer pointer = state.manifest();
         if (pointer != null) {
-            policy.lastDeletableIndex(segments(), commitIndex, pointer, nowMillis, needsSpace).ifPresent(this::truncatePrefix);
+            policy.lastDeletableIndex(segments(), commitIndex, pointer, nowMillis, needsSpace)
+                    .ifPresent(this::truncatePrefix);
         }
     }
 
     private void truncatePrefix(long index) {
-        var machine = new PartitionStateMachine(Optional.empty(), state.logStartOffset()).withManifest(state.manifest());
+        var machine =
+                new PartitionStateMachine(Optional.empty(), state.logStartOffset()).withManifest(state.manifest());
         machine.restore(snapshot);
         log.headMap(index, true).values().forEach(stored -> machine.apply(stored.entry()));
         snapshot = machine.snapshot();
@@ -174,7 +181,9 @@ final class SimulatedReplica {
             if (offset < snapshotOffset) {
                 throw new IOException("offset " + offset + " has been deleted from the local log");
             }
-            List<Entry> entries = log.headMap(commitIndex, true).values().stream().map(Stored::entry).toList();
+            List<Entry> entries = log.headMap(commitIndex, true).values().stream()
+                    .map(Stored::entry)
+                    .toList();
             return new RemoteLog.Batches(
                     LogSlice.from(entries, offset, 8_000), batch -> CommittedBatches.isAborted(batch, aborted));
         };

@@ -1,45 +1,46 @@
 package io.millrace.tiering;
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.partition.replica.remote.RemoteLog;
-import io.millrace.partition.replica.api.PartitionSettings;
-import akka.actor.testkit.typed.javadsl.TestProbe;
-import java.util.OptionalLong;
-import java.util.concurrent.ConcurrentHashMap;
-import io.millrace.partition.replica.remote.TieringPolicy;
-import java.util.Map;
-import java.util.Set;
-import java.util.OptionalInt;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import java.util.HashSet;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.RemoteStatus;
-import io.millrace.partition.raft.routing.ReplicaId;
-import java.io.IOException;
-import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import java.util.concurrent.atomic.AtomicLong;
-import io.millrace.partition.raft.log.Retention;
-import java.util.HashMap;
-import io.millrace.protocol.record.TransactionMarker;
-import io.millrace.partition.replica.ReplicaGroup;
-import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
-import io.millrace.partition.replica.api.ReadMode;
-import java.util.Optional;
-import io.millrace.protocol.Bytes;
-import akka.actor.typed.ActorRef;
-import io.millrace.partition.replica.TestDisk;
-import java.util.ArrayList;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.model.Payload;
-import java.util.List;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.remote.TieringCheck;
-import java.time.Duration;
-import java.util.Arrays;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.TestDisk;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.replica.api.RemoteStatus;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.TieringCheck;
+import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.TransactionMarker;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** The actors of a tiered partition, each with its own {@link TieredStorage} and an in-memory disk. */
 final class TieredGroup implements AutoCloseable {
@@ -77,13 +78,23 @@ final class TieredGroup implements AutoCloseable {
         this.enabled = source.isPresent();
         this.replies = kit.createTestProbe();
         this.partition = Fixtures.partition("cluster-" + topicId, topicId, source);
-        this.actors = new ReplicaGroup(kit, this::disk, ReplicaGroup.STABLE_RAFT, topicId, PartitionSettings.DEFAULT,
-                new LogSettings(segmentBytes, 512, 0), Retention.FOREVER, Optional.empty(), this::policy, brokers);
+        this.actors = new ReplicaGroup(
+                kit,
+                this::disk,
+                ReplicaGroup.STABLE_RAFT,
+                topicId,
+                PartitionSettings.DEFAULT,
+                new LogSettings(segmentBytes, 512, 0),
+                Retention.FOREVER,
+                Optional.empty(),
+                this::policy,
+                brokers);
     }
 
     /** The storages cache nothing, so that every read shows what the store has. */
     private Optional<TieringPolicy> policy(ReplicaId id) {
-        RemoteLog log = storages.computeIfAbsent(id.brokerId(),
+        RemoteLog log = storages.computeIfAbsent(
+                        id.brokerId(),
                         broker -> new TieredStorage(store, new TieredStorage.Settings(0, 2, ReplicaGroup.TIMEOUT)))
                 .logOf(id, partition);
         boolean restored = partition.sourceDirectory().isPresent();
@@ -136,7 +147,8 @@ final class TieredGroup implements AutoCloseable {
     private long produce(Bytes batch, long number) {
         nowMillis += 1_000;
         Payload payload = Payload.wrap(batch.toByteArray());
-        PartitionReply reply = ask(leader, to -> new PartitionCommand.Produce(1, payload, 1, Payload.EMPTY, number, to));
+        PartitionReply reply =
+                ask(leader, to -> new PartitionCommand.Produce(1, payload, 1, Payload.EMPTY, number, to));
         return as(PartitionReply.Produced.class, reply).baseOffset();
     }
 
@@ -166,8 +178,9 @@ final class TieredGroup implements AutoCloseable {
                 if (batch.isControl()) {
                     aborting.remove(batch.producerId());
                 } else if (!aborting.contains(batch.producerId())) {
-                    batch.records().forEach(record ->
-                            records.add(record.offset() + ":" + Objects.requireNonNull(record.key()).toUtf8()));
+                    batch.records()
+                            .forEach(record -> records.add(record.offset() + ":"
+                                    + Objects.requireNonNull(record.key()).toUtf8()));
                 }
             }
             offset = fetched.batches().nextOffset();
@@ -194,7 +207,8 @@ final class TieredGroup implements AutoCloseable {
     void awaitUploaded(int... brokers) {
         long end = actors.status(leader).lastStableOffset();
         await(() -> {
-            Arrays.stream(brokers).forEach(broker -> assertThat(remote(broker).uploadedEndOffset()).isEqualTo(end));
+            Arrays.stream(brokers).forEach(broker -> assertThat(remote(broker).uploadedEndOffset())
+                    .isEqualTo(end));
             assertThat(keys(ObjectKeys.MANIFESTS)).hasSize(1);
         });
     }
@@ -202,9 +216,9 @@ final class TieredGroup implements AutoCloseable {
     /** Also waits until they keep at most a segment of those records. */
     void awaitTiered(int... brokers) {
         awaitUploaded(brokers);
-        await(() -> Arrays.stream(brokers).mapToObj(this::remote).forEach(status ->
-                assertThat(status.uploadedEndOffset() - status.localStartOffset())
-                        .isLessThanOrEqualTo(segmentBytes / VALUE_BYTES)));
+        await(() -> Arrays.stream(brokers).mapToObj(this::remote).forEach(status -> assertThat(
+                        status.uploadedEndOffset() - status.localStartOffset())
+                .isLessThanOrEqualTo(segmentBytes / VALUE_BYTES)));
     }
 
     void check() {

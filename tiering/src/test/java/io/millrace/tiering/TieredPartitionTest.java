@@ -1,34 +1,35 @@
 package io.millrace.tiering;
-import io.millrace.partition.replica.ReplicaGroup;
-import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.Test;
-import io.millrace.partition.replica.api.ReadMode;
-import java.util.stream.LongStream;
-import java.util.Optional;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import java.io.IOException;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.AfterAll;
-import io.millrace.partition.replica.compaction.CompactionCheck;
-import java.util.ArrayList;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.partition.producer.ManifestPointer;
-import org.junit.jupiter.params.provider.CsvSource;
-import io.millrace.partition.replica.api.CompactionPolicy;
-import java.util.List;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.compaction.CompactionScheduler;
-import org.junit.jupiter.params.provider.ValueSource;
-import java.util.stream.IntStream;
-import org.junit.jupiter.params.ParameterizedTest;
-import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.log.CompactedLogStore;
-import io.millrace.partition.raft.runtime.RaftCommand;
 
 import static io.millrace.tiering.TieredGroup.COMMITTED;
 import static io.millrace.tiering.TieredGroup.UNCOMMITTED;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.log.CompactedLogStore;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.replica.compaction.CompactionCheck;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests of real replicas with the real {@link TieredStorage}. The record at offset n has the timestamp n seconds. */
 class TieredPartitionTest {
@@ -103,7 +104,9 @@ class TieredPartitionTest {
     }
 
     private static void assertIsolation(TieredGroup group) {
-        List<String> committed = group.written.stream().filter(record -> record.endsWith("committed")).toList();
+        List<String> committed = group.written.stream()
+                .filter(record -> record.endsWith("committed"))
+                .toList();
         for (int broker = 1; broker <= 3; broker++) {
             awaitRecords(group, broker, 0);
             int replica = broker;
@@ -126,7 +129,9 @@ class TieredPartitionTest {
             group.actors.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
             group.actors.tellAll(new CompactionCheck(cleaner, group.nowMillis));
             assertThat(group.read(1, 0, COMMITTED)).containsExactly("0:first", "20:plain");
-            assertThat(group.disk(1).storage.list()).filteredOn(name -> name.endsWith(".log")).hasSize(1);
+            assertThat(group.disk(1).storage.list())
+                    .filteredOn(name -> name.endsWith(".log"))
+                    .hasSize(1);
         });
         group.written.subList(1, 20).clear();
         group.actors.setCompaction(Optional.empty());
@@ -219,7 +224,8 @@ class TieredPartitionTest {
         group.write(60); // Each object has six records.
         group.awaitTiered(1);
 
-        group.actors.changeAndOpen(new Retention(Retention.UNLIMITED, group.remote(1).remoteBytes() * 3 / 4));
+        group.actors.changeAndOpen(
+                new Retention(Retention.UNLIMITED, group.remote(1).remoteBytes() * 3 / 4));
         awaitStart(group, 12, 8);
         group.actors.changeAndOpen(new Retention(33_000, Retention.UNLIMITED));
         awaitStart(group, 24, 6);
@@ -239,7 +245,8 @@ class TieredPartitionTest {
     private static void awaitStart(TieredGroup group, int offset, int objects) {
         group.await(() -> {
             assertThat(group.keys(ObjectKeys.DATA)).hasSize(objects);
-            assertThat(group.fetch(1, offset - 1, COMMITTED)).isEqualTo(new PartitionReply.OffsetOutOfRange(1, offset, 60));
+            assertThat(group.fetch(1, offset - 1, COMMITTED))
+                    .isEqualTo(new PartitionReply.OffsetOutOfRange(1, offset, 60));
         });
         awaitRecords(group, 1, offset);
     }
@@ -314,7 +321,8 @@ class TieredPartitionTest {
         Archiver archiver = new Archiver(store, new RemoteReader(store, 0), 2);
         ManifestPointer pointer = null;
         for (int i = 0; i <= 6; i++) {
-            pointer = archiver.prepare(source, Fixtures.round(pointer, start, start + i), Fixtures.endlessLog(1)).pointer();
+            pointer = archiver.prepare(source, Fixtures.round(pointer, start, start + i), Fixtures.endlessLog(1))
+                    .pointer();
         }
         List<String> sourceKeys = store.keys("lost/");
         List<String> records = new ArrayList<>();
@@ -347,7 +355,8 @@ class TieredPartitionTest {
         int keys = first.keys("").size();
         resume.complete(true);
         first.await(() -> assertThat(first.keys("")).hasSize(keys + 1));
-        first.await(() -> assertThat(first.read(first.follower(), start, UNCOMMITTED)).isEqualTo(records));
+        first.await(() ->
+                assertThat(first.read(first.follower(), start, UNCOMMITTED)).isEqualTo(records));
 
         TieredGroup second = start(Optional.of(first.partition.topicDirectory()), 1);
         second.awaitLeader();

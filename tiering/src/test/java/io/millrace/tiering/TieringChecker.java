@@ -1,26 +1,27 @@
 package io.millrace.tiering;
-import java.io.IOException;
-import io.millrace.partition.replica.remote.RemoteLog;
-import io.millrace.protocol.record.RecordBatch;
-import java.util.Objects;
-import io.millrace.partition.raft.model.Entry;
-import org.jspecify.annotations.Nullable;
-import java.util.Optional;
-import java.util.NavigableMap;
-import io.millrace.partition.replica.recovery.PrefixTruncation;
-import java.util.HashSet;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.replica.remote.LocalBatches;
-import java.util.Map;
-import java.util.ArrayList;
-import java.util.Set;
+
 import io.millrace.partition.producer.ManifestPointer;
-import java.util.TreeMap;
-import java.util.HashMap;
-import io.millrace.protocol.record.TransactionMarker;
-import java.util.List;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.replica.recovery.PrefixTruncation;
+import io.millrace.partition.replica.remote.LocalBatches;
+import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.TransactionMarker;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** The committed history of a simulated partition, and the invariants. It reads the bucket without faults. */
 final class TieringChecker {
@@ -60,7 +61,8 @@ final class TieringChecker {
 
     void onCommitted(Entry entry, long nowMillis) {
         if (entry.type() == EntryType.TRUNCATE_PREFIX) {
-            startOffset = Math.max(startOffset, PrefixTruncation.decode(entry.payload()).offset());
+            startOffset = Math.max(
+                    startOffset, PrefixTruncation.decode(entry.payload()).offset());
         } else if (entry.type() == EntryType.MANIFEST) {
             committed = ManifestPointer.fromBytes(entry.payload().toByteArray());
             checkRetention(committed.startOffset(), nowMillis);
@@ -80,11 +82,14 @@ final class TieringChecker {
 
     private void checkRetention(long newStartOffset, long nowMillis) {
         long bytesLeft = 0;
-        for (RecordBatch batch : batches.tailMap(startOffset, true).descendingMap().values()) {
-            require(batch.lastOffset() >= newStartOffset
+        for (RecordBatch batch :
+                batches.tailMap(startOffset, true).descendingMap().values()) {
+            require(
+                    batch.lastOffset() >= newStartOffset
                             || bytesLeft >= retention.maxBytes()
                             || nowMillis - batch.maxTimestampMillis() > retention.maxAgeMillis(),
-                    "retention deleted too much", batch);
+                    "retention deleted too much",
+                    batch);
             bytesLeft += batch.sizeInBytes() + OVERHEAD_BYTES_MAX;
         }
     }
@@ -115,10 +120,14 @@ final class TieringChecker {
         ManifestPointer pointer = replica.state.manifest();
         long start = replica.state.logStartOffset();
         require(start <= startOffset, "a log start offset is not committed", start);
-        require(pointer == null || (committed != null && pointer.generation().compareTo(committed.generation()) <= 0),
-                "a pointer is not committed", directory);
-        require(replica.localStartOffset() <= Math.max(start, pointer == null ? 0 : pointer.endOffset()),
-                "a replica has a gap before its local log", replica.localStartOffset());
+        require(
+                pointer == null || (committed != null && pointer.generation().compareTo(committed.generation()) <= 0),
+                "a pointer is not committed",
+                directory);
+        require(
+                replica.localStartOffset() <= Math.max(start, pointer == null ? 0 : pointer.endOffset()),
+                "a replica has a gap before its local log",
+                replica.localStartOffset());
         long from = Math.max(start, replica.localStartOffset());
         checkRange(replica.reader(from, replica.lastStableOffset()), from, replica.lastStableOffset());
     }
@@ -144,8 +153,10 @@ final class TieringChecker {
             require(!read.slice().isEmpty(), "empty read", offset);
             for (RecordBatch batch : read.slice().batches()) {
                 require(batch.bytes().equals(batchAt(offset).bytes()), "wrong bytes", batch);
-                require(offset >= to || read.isAborted().test(batch) == aborted.contains(batch.baseOffset()),
-                        "wrong aborted flag", batch);
+                require(
+                        offset >= to || read.isAborted().test(batch) == aborted.contains(batch.baseOffset()),
+                        "wrong aborted flag",
+                        batch);
                 offset = batch.nextOffset();
             }
         }
@@ -158,10 +169,18 @@ final class TieringChecker {
     /** Checks that the uploads and retention have caught up, and returns the keys that the partition needs. */
     Set<String> checkSettled(long lastStableOffset, long nowMillis) throws IOException {
         ManifestPointer pointer = Objects.requireNonNull(committed);
-        require(pointer.startOffset() == startOffset && pointer.endOffset() == lastStableOffset, "the uploads have stalled", pointer);
-        require(pointer.sizeBytes() == 0 || !retention.allowsDeleting(
-                        pointer.firstObjectMillis(), pointer.sizeBytes() - pointer.firstObjectBytes(), nowMillis),
-                "retention has stalled", pointer);
+        require(
+                pointer.startOffset() == startOffset && pointer.endOffset() == lastStableOffset,
+                "the uploads have stalled",
+                pointer);
+        require(
+                pointer.sizeBytes() == 0
+                        || !retention.allowsDeleting(
+                                pointer.firstObjectMillis(),
+                                pointer.sizeBytes() - pointer.firstObjectBytes(),
+                                nowMillis),
+                "retention has stalled",
+                pointer);
         RemoteReader reader = new RemoteReader(bucket, 64 << 20);
         Set<String> keys = new HashSet<>(Set.of(pointer.key()));
         for (long offset = startOffset; offset < lastStableOffset; offset++) {

@@ -1,29 +1,30 @@
 package io.millrace.tiering;
-import io.millrace.partition.replica.produce.WriteHandler;
-import java.util.TreeMap;
-import org.junit.jupiter.api.Test;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.log.SimulatedStorage;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import java.util.List;
-import java.util.UUID;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import java.io.ByteArrayOutputStream;
-import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import io.millrace.partition.producer.Generation;
-import io.millrace.protocol.Bytes;
-import org.junit.jupiter.api.Tag;
-import java.io.IOException;
-import io.millrace.partition.raft.model.Payload;
-import java.util.Optional;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.replica.ReplicaGroup;
-import java.util.Map;
-import io.millrace.protocol.record.TransactionMarker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import io.millrace.partition.producer.Generation;
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.TransactionMarker;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 /** Tests that count bytes and requests to show that nothing grows with the history. */
 @Tag("slow")
@@ -39,7 +40,8 @@ class TieringScaleTest {
         RemotePartition partition = Fixtures.partition(new UUID(0, 0).toString(), 1, Optional.empty());
         ManifestPointer pointer = synthesize(partition);
         int manifestBytes = store.bytesOf(pointer.key()).length;
-        int snapshotBytes = new PartitionStateMachine().withManifest(pointer).snapshot().sizeBytes();
+        int snapshotBytes =
+                new PartitionStateMachine().withManifest(pointer).snapshot().sizeBytes();
         assertThat(manifestBytes).isLessThan(64 << 10);
         assertThat(snapshotBytes).isLessThan(256);
 
@@ -56,7 +58,9 @@ class TieringScaleTest {
             assertThat(getsToRead(reader, pointer, offset)).isLessThanOrEqualTo(5);
         }
         int cachedPages = 0;
-        for (int offset = OBJECTS - SAMPLE_INTERVAL; getsToRead(reader, pointer, offset) == 0; offset -= SAMPLE_INTERVAL) {
+        for (int offset = OBJECTS - SAMPLE_INTERVAL;
+                getsToRead(reader, pointer, offset) == 0;
+                offset -= SAMPLE_INTERVAL) {
             cachedPages++;
         }
         assertThat(cachedPages).as("of 500 pages, in 2 MiB").isBetween(1, 128);
@@ -68,7 +72,8 @@ class TieringScaleTest {
         int trimmedBytes = store.bytesOf(trimmed.key()).length;
         assertThat(store.gets).hasValueLessThanOrEqualTo(7);
         assertThat(trimmedBytes).isLessThan(128 << 10);
-        System.out.printf("manifest %d B, snapshot %d B, %d cached pages; after deleting half with %s GETs: %d B%n",
+        System.out.printf(
+                "manifest %d B, snapshot %d B, %d cached pages; after deleting half with %s GETs: %d B%n",
                 manifestBytes, snapshotBytes, cachedPages, store.gets, trimmedBytes);
     }
 
@@ -77,7 +82,8 @@ class TieringScaleTest {
         String directory = partition.directory();
         Generation generation = new Generation(1, 1);
         String absent = ObjectKeys.range(directory, ObjectKeys.DATA, 0, 0, generation);
-        var editor = new ManifestEditor(new RemoteReader(store, 0), new RemoteManifest(partition.topic(), 0, 0, List.of()));
+        var editor =
+                new ManifestEditor(new RemoteReader(store, 0), new RemoteManifest(partition.topic(), 0, 0, List.of()));
         for (long offset = 0; offset < OBJECTS; offset++) {
             if (offset % SAMPLE_INTERVAL == 0) {
                 DataObjectWriter writer = new DataObjectWriter(offset, 1);
@@ -89,7 +95,8 @@ class TieringScaleTest {
             if (offset % Archiver.PAGE_REFS == 0) {
                 editor.spill(Archiver.PAGE_REFS, store, directory, generation);
                 if (offset % SAMPLE_INTERVAL >= Archiver.PAGE_REFS) {
-                    store.delete(ObjectKeys.range(directory, ObjectKeys.PAGES, offset + 1 - Archiver.PAGE_REFS, offset + 1, generation));
+                    store.delete(ObjectKeys.range(
+                            directory, ObjectKeys.PAGES, offset + 1 - Archiver.PAGE_REFS, offset + 1, generation));
                 }
             }
         }
@@ -100,7 +107,10 @@ class TieringScaleTest {
 
     private int getsToRead(RemoteReader reader, ManifestPointer pointer, long offset) throws IOException {
         store.gets.set(0);
-        assertThat(reader.read(reader.manifest(pointer.key()), offset, 1).slice().baseOffset()).isEqualTo(offset);
+        assertThat(reader.read(reader.manifest(pointer.key()), offset, 1)
+                        .slice()
+                        .baseOffset())
+                .isEqualTo(offset);
         return store.gets.get();
     }
 
@@ -112,7 +122,8 @@ class TieringScaleTest {
         ByteArrayOutputStream entry = new ByteArrayOutputStream();
         for (int i = 1; i <= perEntry; i++) {
             entry.writeBytes(Fixtures.batch(7, 0, "aborted", 1, 0).toByteArray());
-            entry.writeBytes(new TransactionMarker(7, (short) 0, i, false).toBatch(0).toByteArray());
+            entry.writeBytes(
+                    new TransactionMarker(7, (short) 0, i, false).toBatch(0).toByteArray());
         }
         ActorTestKit kit = ActorTestKit.create("aborts", ReplicaGroup.CONFIG);
         try (TieredGroup group = new TieredGroup(kit, store, Optional.empty(), 1 << 20, 1)) {
@@ -124,17 +135,25 @@ class TieringScaleTest {
             for (long offset = 0; offset < 2L * transactions; offset += 2L * perEntry) {
                 long base = offset;
                 Payload batches = Fixtures.at(base, Bytes.wrap(entry.toByteArray()));
-                group.actors.raft(1).tell(new RaftCommand.Propose(term, WriteHandler.NO_PROPOSAL, EntryType.DATA, batches));
+                group.actors
+                        .raft(1)
+                        .tell(new RaftCommand.Propose(term, WriteHandler.NO_PROPOSAL, EntryType.DATA, batches));
                 group.await(() -> assertThat(group.remote(1).localStartOffset()).isGreaterThan(base - 8L * perEntry));
                 synchronized (disk) {
-                    disk.list().forEach(name -> bytesMax.merge(name.replaceAll("\\d", ""), disk.contentOf(name).length, Math::max));
+                    disk.list()
+                            .forEach(name ->
+                                    bytesMax.merge(name.replaceAll("\\d", ""), disk.contentOf(name).length, Math::max));
                 }
             }
             System.out.println("largest files with " + transactions + " aborted transactions: " + bytesMax);
-            assertThat(bytesMax.get("producers-.snapshot")).as("32 bytes for each local one").isLessThan(2 << 20);
+            assertThat(bytesMax.get("producers-.snapshot"))
+                    .as("32 bytes for each local one")
+                    .isLessThan(2 << 20);
             assertThat(bytesMax.get(".snapshot")).as("the Raft snapshot").isLessThan(1_024);
             var oldest = TieredGroup.as(PartitionReply.Fetched.class, group.fetch(1, 0, TieredGroup.COMMITTED));
-            assertThat(oldest.batches().batches()).isNotEmpty().allMatch(batch -> batch.isControl() || batch.recordCount() == 0);
+            assertThat(oldest.batches().batches())
+                    .isNotEmpty()
+                    .allMatch(batch -> batch.isControl() || batch.recordCount() == 0);
         } finally {
             kit.shutdownTestKit();
         }

@@ -1,25 +1,26 @@
 package io.millrace.tiering;
-import java.util.Random;
-import java.util.Set;
-import java.io.IOException;
-import io.millrace.partition.replica.remote.LocalBatches;
-import io.millrace.protocol.record.TransactionMarker;
-import java.util.Optional;
-import io.millrace.partition.replica.recovery.PrefixTruncation;
-import io.millrace.partition.replica.remote.UploadRound;
-import io.millrace.partition.raft.routing.ReplicaId;
+
+import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.recovery.PrefixTruncation;
+import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
-import java.util.ArrayList;
-import java.time.Duration;
-import io.millrace.protocol.Bytes;
-import java.util.List;
-import io.millrace.partition.replica.remote.UploadScheduler;
-import io.millrace.partition.raft.log.Retention;
-import org.jspecify.annotations.Nullable;
 import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.TransactionMarker;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Three replicas of a tiered partition and a faulty store, on one thread. A seed determines the run. Raft and the glue
@@ -33,7 +34,8 @@ public final class TieringSimulation {
     private static final long DAY_MILLIS = 24 * 3_600_000L;
     private static final String CLUSTER = "cluster";
     /** A policy needs a log, but the simulation calls the archivers directly. This one never starts a thread. */
-    private static final RemoteLog UNUSED_LOG = new TieredStorage(new MemoryStore(), new TieredStorage.Settings(0, 1, Duration.ZERO))
+    private static final RemoteLog UNUSED_LOG = new TieredStorage(
+                    new MemoryStore(), new TieredStorage.Settings(0, 1, Duration.ZERO))
             .logOf(new ReplicaId("orders", 1, 0, 1), Fixtures.partition(CLUSTER, 1, Optional.empty()));
 
     /** The situations that a set of seeds must reach. */
@@ -251,7 +253,9 @@ public final class TieringSimulation {
             commit(leader.lastIndex());
             leader.term = old.term + 1;
             leader.scheduler = new UploadScheduler(leader.term, leader.lastStableOffset(), monotonicMillis);
-            note(Event.PROPOSAL_LOST, old.proposed != null && !old.proposed.pointer().equals(leader.state.manifest()));
+            note(
+                    Event.PROPOSAL_LOST,
+                    old.proposed != null && !old.proposed.pointer().equals(leader.state.manifest()));
         }
 
         void crash(SimulatedReplica replica) {
@@ -271,7 +275,10 @@ public final class TieringSimulation {
             RemoteLog.Prepared proposed = replica.proposed;
             if (owner != null && !replica.isInRound) {
                 var log = new UploadScheduler.LogState(
-                        replica.state.manifest(), replica.state.logStartOffset(), replica.lastStableOffset(), replica.segments());
+                        replica.state.manifest(),
+                        replica.state.logStartOffset(),
+                        replica.lastStableOffset(),
+                        replica.segments());
                 owner.next(log, policy, retention, nowMillis, monotonicMillis).ifPresent(round -> {
                     LocalBatches local = replica.reader(log.pendingOffset(), round.uploadEndOffset());
                     replica.isInRound = true;
@@ -290,7 +297,8 @@ public final class TieringSimulation {
                 note(Event.UPLOADED_TO_DELETED_TOPIC, id < topic.id);
                 if (owner == replica.scheduler) {
                     replica.proposed = prepared;
-                    replica.propose(EntryType.MANIFEST, Payload.wrap(prepared.pointer().toBytes()));
+                    replica.propose(
+                            EntryType.MANIFEST, Payload.wrap(prepared.pointer().toBytes()));
                 }
             } catch (IOException e) {
                 finish(replica, owner, UploadScheduler.Outcome.NOT_PREPARED);

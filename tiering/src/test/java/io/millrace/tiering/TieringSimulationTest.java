@@ -1,22 +1,23 @@
 package io.millrace.tiering;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.EnumMap;
-import io.millrace.partition.sim.MutatedSources;
-import io.millrace.partition.sim.Rotation;
-import org.junit.jupiter.api.Tag;
-import java.util.List;
-import org.junit.jupiter.params.provider.FieldSource;
-import java.io.IOException;
-import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.replica.remote.TieringPolicy;
-import java.util.Map;
-import io.millrace.partition.replica.remote.UploadScheduler;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Named;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.partition.sim.MutatedSources;
 import io.millrace.partition.sim.MutatedSources.Patch;
+import io.millrace.partition.sim.Rotation;
+import java.io.IOException;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
 
 class TieringSimulationTest {
     private static final int ALL_SEEDS = Integer.getInteger("sim.tiering.seeds", 20);
@@ -24,33 +25,70 @@ class TieringSimulationTest {
     private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
 
     static final List<Named<Patch>> MUTANTS = List.of(
-            mutant("a partly uploaded segment is deleted", TieringPolicy.class,
-                    "segment.nextOffset() <= committed.endOffset()", "segment.baseOffset() < committed.endOffset()"),
+            mutant(
+                    "a partly uploaded segment is deleted",
+                    TieringPolicy.class,
+                    "segment.nextOffset() <= committed.endOffset()",
+                    "segment.baseOffset() < committed.endOffset()"),
             mutant("keys do not contain the term", UploadScheduler.class, "this.term = term;", "this.term = 1;"),
-            mutant("a retry reuses the keys of the failed attempt", UploadScheduler.class,
-                    "isManifestStale |=", "sequence -= outcome == Outcome.NOT_PREPARED ? 1 : 0; isManifestStale |="),
-            mutant("a deposed leader sweeps the objects of its successor", Archiver.class,
-                    ".generation()) < 0", ".generation()) != 0"),
-            mutant("the cleanup of a range that was uploaded twice deletes the live object", Archiver.class,
+            mutant(
+                    "a retry reuses the keys of the failed attempt",
+                    UploadScheduler.class,
+                    "isManifestStale |=",
+                    "sequence -= outcome == Outcome.NOT_PREPARED ? 1 : 0; isManifestStale |="),
+            mutant(
+                    "a deposed leader sweeps the objects of its successor",
+                    Archiver.class,
+                    ".generation()) < 0",
+                    ".generation()) != 0"),
+            mutant(
+                    "the cleanup of a range that was uploaded twice deletes the live object",
+                    Archiver.class,
                     "&& !isReachable(manifest, key, name)) {",
                     "&& !isReachable(manifest, key, name)) {"
                             + "for (var ref : reader.pathTo(manifest, name.baseOffset().orElse(-1)))"
                             + "store.delete(ref.key());"),
             mutant("a second upload of a range is never collected", Archiver.class, "ref.key().equals(key)", "true"),
-            mutant("garbage is deleted before the commit", Archiver.class,
-                    "return new RemoteLog.Prepared(", "for (String old : garbage) store.delete(old); return new RemoteLog.Prepared("),
-            mutant("a pointer counts before its commit", ProducerState.class,
-                    "logStart.onManifestAppended(manifest.index(),", "logStart.advanceManifest("),
-            mutant("a snapshot lacks the pointer that allowed it", PartitionStateMachine.class, "state.advanceManifest(manifestMin);", ""),
-            mutant("records of open transactions are uploaded", DataObjectWriter.class,
-                    "if (hasRoom(limitOffset))", "if (hasRoom(Long.MAX_VALUE))"),
-            mutant("retention counts a partly uploaded segment twice", UploadScheduler.class,
-                    "segment.baseOffset() >= pendingOffset()", "segment.nextOffset() > pendingOffset()"),
-            mutant("a page has the timestamp of its oldest object", ManifestEditor.class, ".max().orElseThrow()", ".min().orElseThrow()"),
-            mutant("a recreated topic uses the directory of the deleted one", ObjectKeys.class,
-                    "topicId + \"-\" + uuid", "0"),
-            mutant("the collection of a deleted topic includes its successor", Archiver.class,
-                    "store.forEachKey(directory, store::delete)", "store.forEachKey(named, store::delete)"));
+            mutant(
+                    "garbage is deleted before the commit",
+                    Archiver.class,
+                    "return new RemoteLog.Prepared(",
+                    "for (String old : garbage) store.delete(old); return new RemoteLog.Prepared("),
+            mutant(
+                    "a pointer counts before its commit",
+                    ProducerState.class,
+                    "logStart.onManifestAppended(manifest.index(),",
+                    "logStart.advanceManifest("),
+            mutant(
+                    "a snapshot lacks the pointer that allowed it",
+                    PartitionStateMachine.class,
+                    "state.advanceManifest(manifestMin);",
+                    ""),
+            mutant(
+                    "records of open transactions are uploaded",
+                    DataObjectWriter.class,
+                    "if (hasRoom(limitOffset))",
+                    "if (hasRoom(Long.MAX_VALUE))"),
+            mutant(
+                    "retention counts a partly uploaded segment twice",
+                    UploadScheduler.class,
+                    "segment.baseOffset() >= pendingOffset()",
+                    "segment.nextOffset() > pendingOffset()"),
+            mutant(
+                    "a page has the timestamp of its oldest object",
+                    ManifestEditor.class,
+                    ".max().orElseThrow()",
+                    ".min().orElseThrow()"),
+            mutant(
+                    "a recreated topic uses the directory of the deleted one",
+                    ObjectKeys.class,
+                    "topicId + \"-\" + uuid",
+                    "0"),
+            mutant(
+                    "the collection of a deleted topic includes its successor",
+                    Archiver.class,
+                    "store.forEachKey(directory, store::delete)",
+                    "store.forEachKey(named, store::delete)"));
 
     static final List<Named<Patch>> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
 

@@ -1,6 +1,4 @@
 package io.millrace.api.admin;
-import io.millrace.tiering.StoreBrowser;
-import io.millrace.protocol.v1.RestoreTopicRequest;
 
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.node.config.LiveSettings;
@@ -8,6 +6,8 @@ import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import io.millrace.protocol.v1.RestoreTopicRequest;
+import io.millrace.tiering.StoreBrowser;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -1,15 +1,16 @@
 package io.millrace.api.admin;
-import io.millrace.tiering.RemoteManifest;
+
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.node.error.ApiError;
-import java.util.List;
-import java.util.Map;
 import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.RestoreTopicRequest;
+import io.millrace.protocol.v1.RestoreTopicResponse;
 import io.millrace.protocol.v1.Topic;
+import io.millrace.tiering.RemoteManifest;
 import io.millrace.tiering.StoreBrowser.StoredPartition;
 import io.millrace.tiering.StoreBrowser.StoredTopic;
-import io.millrace.protocol.v1.RestoreTopicResponse;
-import io.millrace.protocol.v1.RestoreTopicRequest;
+import java.util.List;
+import java.util.Map;
 
 /** The topic that a restore creates from a source in the object store, and the report on it. Pure. */
 record RestorePlan(RestoreTopicRequest request, StoredTopic source) {

@@ -1,5 +1,4 @@
 package io.millrace.api.fetch;
-import io.millrace.partition.metrics.LedPartitions;
 
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
@@ -25,6 +24,7 @@ import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.PartitionKey;
@@ -129,7 +129,9 @@ public final class FetchApi {
         return new ReadContext(
                 caller,
                 gateway.as(access.owner(caller), caller.listener()),
-                ends, localLeaders, quota,
+                ends,
+                localLeaders,
+                quota,
                 responseMemory.open(caller),
                 zeroCopy);
     }

@@ -14,7 +14,6 @@ import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.LoadMeter;
-import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
@@ -277,7 +276,8 @@ public final class LeaderReadApi {
                 .map(lookup -> window.submit(() -> {
                             var led = resolve(lookup.source(), Optional.empty(), denied, caller);
                             return new OffsetSearch(
-                                            led.epoch(), () -> localLeaders.find(led.target()),
+                                            led.epoch(),
+                                            () -> localLeaders.find(led.target()),
                                             ReadMode.leader(lookup.readCommitted()),
                                             request -> context.send(led.target(), request, deadline, backend.broker())
                                                     .response())

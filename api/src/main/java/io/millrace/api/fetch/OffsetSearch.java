@@ -1,10 +1,8 @@
 package io.millrace.api.fetch;
-import java.util.function.Supplier;
-import io.millrace.partition.metrics.LoadMeter;
-import java.util.function.LongUnaryOperator;
 
 import io.millrace.api.fetch.LeaderReadApi.Found;
 import io.millrace.node.routing.PartitionRequest;
+import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
@@ -13,6 +11,8 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
+import java.util.function.Supplier;
 
 /**
  * An offset lookup in one partition.
@@ -23,7 +23,10 @@ import java.util.function.Function;
  * @param partition sends a request to that leader
  */
 record OffsetSearch(
-        int leaderEpoch, Supplier<Optional<LoadMeter>> leader, ReadMode mode, Function<PartitionRequest, CompletionStage<PartitionReply>> partition) {
+        int leaderEpoch,
+        Supplier<Optional<LoadMeter>> leader,
+        ReadMode mode,
+        Function<PartitionRequest, CompletionStage<PartitionReply>> partition) {
 
     CompletionStage<Found> find(LeaderReadApi.Search search, long timestampMillis) {
         return switch (search) {

@@ -1,5 +1,4 @@
 package io.millrace.api.fetch;
-import io.millrace.partition.pacing.Backoff;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
@@ -8,6 +7,7 @@ import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.quota.RateQuota;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
@@ -97,7 +97,9 @@ public final class ReadContext {
             PartitionRequest.Fetch fetch,
             long deadlineMillis,
             ResponseMemoryPool.Reservation reservation) {
-        if (fetch.waitUntilMillis() <= gateway.nowMillis() || ends.get(target.key(), fetch.mode()) >= 0 || localLeaders.isRemote(target, fetch.offset())) {
+        if (fetch.waitUntilMillis() <= gateway.nowMillis()
+                || ends.get(target.key(), fetch.mode()) >= 0
+                || localLeaders.isRemote(target, fetch.offset())) {
             return fetched(send(target, fetch, deadlineMillis, reservation));
         }
         // Hold memory only while reading the available records. A waiting fetch needs none yet.

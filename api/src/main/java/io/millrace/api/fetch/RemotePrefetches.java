@@ -1,15 +1,16 @@
 package io.millrace.api.fetch;
-import java.util.List;
-import io.millrace.protocol.PartitionKey;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
-import java.util.HashMap;
+
+import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import org.jspecify.annotations.Nullable;
+import io.millrace.protocol.PartitionKey;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import io.millrace.node.error.ApiError;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The downloads that one connection's fetches have started. A fetch treats a partition as idle until its remote

@@ -1,16 +1,17 @@
 package io.millrace.api.health;
-import io.millrace.partition.replica.api.RemoteStatus;
-import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.controller.metadata.TopicSetting;
-import io.millrace.partition.raft.routing.ReplicaId;
-import java.util.Optional;
+
 import io.millrace.controller.metadata.ClusterMetadata;
-import java.util.Map;
-import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.controller.metadata.FeatureRange;
-import java.util.List;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.protocol.ByteSize;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /** The health check of tiered storage. None of its problems makes a broker unready or a replica unusable. */
 public final class TieringHealth {
@@ -29,8 +30,8 @@ public final class TieringHealth {
         List<Finding> findings = new ArrayList<>();
         // Brokers exchange their reports, and an older one could not parse the problem's name.
         if (metadata.featureLevel() >= FeatureRange.TIERED_STORAGE) {
-            storeProblem.ifPresent(
-                    problem -> findings.add(new Finding(Problem.REMOTE_STORAGE_FAILING, "broker " + brokerId, problem)));
+            storeProblem.ifPresent(problem ->
+                    findings.add(new Finding(Problem.REMOTE_STORAGE_FAILING, "broker " + brokerId, problem)));
         }
         uploads.forEach((id, status) -> {
             String subject = id.topic() + "-" + id.partition();

@@ -1,5 +1,4 @@
 package io.millrace.api.metrics;
-import io.millrace.node.replicas.BrokerTiering;
 
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -18,6 +17,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.millrace.coordinator.route.RouteCoordinator;
 import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.partition.raft.log.redo.RedoLog;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.time.Duration;

@@ -1,9 +1,8 @@
 package io.millrace.api.share;
-import io.millrace.controller.metadata.TieringRules;
-import java.util.OptionalLong;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
+import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
@@ -26,6 +25,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

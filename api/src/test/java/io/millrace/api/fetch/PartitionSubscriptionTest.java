@@ -1,5 +1,4 @@
 package io.millrace.api.fetch;
-import io.millrace.partition.metrics.LedPartitions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -30,6 +29,7 @@ import io.millrace.node.routing.RequestRouter;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.audit.AuditLog;
 import io.millrace.node.security.quota.VirtualQuotas;
+import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;

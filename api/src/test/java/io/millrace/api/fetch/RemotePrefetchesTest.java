@@ -1,14 +1,16 @@
 package io.millrace.api.fetch;
-import java.util.ArrayList;
-import io.millrace.node.error.ApiError;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.CompletableFuture;
-import java.util.List;
-import java.util.stream.IntStream;
-import io.millrace.protocol.PartitionKey;
-import io.millrace.node.error.ApiException;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.protocol.PartitionKey;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 
 class RemotePrefetchesTest {
     private final List<Runnable> backoffs = new ArrayList<>();

@@ -1,5 +1,4 @@
 package io.millrace.api.fetch;
-import io.millrace.partition.metrics.LedPartitions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,6 +8,7 @@ import io.millrace.api.request.RequestContext;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.security.quota.VirtualQuotas;
+import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.protocol.security.Principal;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

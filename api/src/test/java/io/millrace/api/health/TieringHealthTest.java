@@ -1,11 +1,13 @@
 package io.millrace.api.health;
-import io.millrace.controller.metadata.ClusterMetadata;
-import java.util.Optional;
-import java.util.Map;
-import io.millrace.partition.metrics.LedPartitions;
-import org.junit.jupiter.api.Test;
-import io.millrace.partition.replica.api.RemoteStatus;
+
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.replica.api.RemoteStatus;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class TieringHealthTest {
     private static RemoteStatus lagging(int minutes) {
@@ -14,10 +16,12 @@ class TieringHealthTest {
 
     @Test
     void uploadIsStalledIfItFailsOrIsOverdue() {
-        assertThat(TieringHealth.uploadProblem(new RemoteStatus(0, 0, 0, 0, 0, "denied"), Map.of())).contains("denied");
+        assertThat(TieringHealth.uploadProblem(new RemoteStatus(0, 0, 0, 0, 0, "denied"), Map.of()))
+                .contains("denied");
         assertThat(TieringHealth.uploadProblem(lagging(6), Map.of())).isEmpty();
         assertThat(TieringHealth.uploadProblem(lagging(8), Map.of())).isPresent();
-        assertThat(TieringHealth.uploadProblem(lagging(8), Map.of("remote.log.copy.disable", "true"))).isEmpty();
+        assertThat(TieringHealth.uploadProblem(lagging(8), Map.of("remote.log.copy.disable", "true")))
+                .isEmpty();
     }
 
     @Test

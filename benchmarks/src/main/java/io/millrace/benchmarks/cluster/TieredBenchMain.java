@@ -1,28 +1,29 @@
 package io.millrace.benchmarks.cluster;
-import java.nio.file.Files;
+
 import io.millrace.benchmarks.machine.Machine;
-import java.nio.file.Path;
-import io.millrace.store.ObjectStores;
-import java.util.Map;
-import io.millrace.benchmarks.servers.SeaweedStore;
-import java.util.Deque;
+import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ProcessGroup;
+import io.millrace.benchmarks.servers.SeaweedStore;
 import io.millrace.benchmarks.servers.ServerCluster;
-import java.util.stream.IntStream;
-import java.util.concurrent.Callable;
+import io.millrace.client.common.Transport;
+import io.millrace.store.ObjectStores;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
-import java.util.TreeMap;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.EnumSet;
-import picocli.CommandLine;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
-import io.millrace.benchmarks.servers.MillraceCluster;
-import io.millrace.client.common.Transport;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import picocli.CommandLine.Option;
+import java.util.stream.IntStream;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** The command {@code bin/bench tiered}. A broker has one store, so the write case has a cluster of its own. */
 @Command(
@@ -31,9 +32,18 @@ import picocli.CommandLine.Command;
         description = "Measures tiered storage on three brokers, with records of 1 KiB. The case 'write' uploads to a"
                 + " directory. The other cases share one partition's history, on brokers with heaps of 512 MiB.")
 final class TieredBenchMain implements Callable<Integer> {
-    private enum Case { WRITE, READ, REBUILD, READERS }
+    private enum Case {
+        WRITE,
+        READ,
+        REBUILD,
+        READERS
+    }
 
-    @Option(names = "--cases", split = ",", paramLabel = "CASE", description = "write, read, rebuild or readers. Default: all.")
+    @Option(
+            names = "--cases",
+            split = ",",
+            paramLabel = "CASE",
+            description = "write, read, rebuild or readers. Default: all.")
     private Set<Case> cases = EnumSet.allOf(Case.class);
 
     @Option(names = "--runs", paramLabel = "N", description = "Interleaved runs, after the warm-up. Default: 3.")
@@ -42,10 +52,15 @@ final class TieredBenchMain implements Callable<Integer> {
     @Option(names = "--seconds", paramLabel = "N", description = "Duration of a producer's run. Default: 5.")
     private int seconds = 5;
 
-    @Option(names = "--megabytes", paramLabel = "N", description = "Size of the history. A read takes 20%% of it, and 5%% stays local. Default: 5000.")
+    @Option(
+            names = "--megabytes",
+            paramLabel = "N",
+            description = "Size of the history. A read takes 20%% of it, and 5%% stays local. Default: 5000.")
     private int megabytes = 5_000;
 
-    @Option(names = "--directory-store", description = "Keep the history in a directory. Default: in SeaweedFS, if 'weed' is on the PATH.")
+    @Option(
+            names = "--directory-store",
+            description = "Keep the history in a directory. Default: in SeaweedFS, if 'weed' is on the PATH.")
     private boolean directoryStore;
 
     @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+27. Default: 9692.")
@@ -61,7 +76,9 @@ final class TieredBenchMain implements Callable<Integer> {
 
     /** Runs {@code bin/bench tiered}. */
     public static void main(String[] arguments) {
-        System.exit(new CommandLine(new TieredBenchMain()).setCaseInsensitiveEnumValuesAllowed(true).execute(arguments));
+        System.exit(new CommandLine(new TieredBenchMain())
+                .setCaseInsensitiveEnumValuesAllowed(true)
+                .execute(arguments));
     }
 
     @Override
@@ -126,18 +143,27 @@ final class TieredBenchMain implements Callable<Integer> {
         for (int pair = -warmUps; pair < runs; pair++) {
             for (boolean isBaseline : List.of(pair % 2 == 0, pair % 2 != 0)) {
                 Map<String, Double> figures = new TreeMap<>(run.measure(isBaseline));
-                BenchMain.log("%s, %s%s: %s", name, isBaseline ? baseline : subject, pair < 0 ? " (warm-up)" : "",
-                        figures.values().stream().map(value -> String.format(Locale.ROOT, "%.2f", value)).toList());
+                BenchMain.log(
+                        "%s, %s%s: %s",
+                        name,
+                        isBaseline ? baseline : subject,
+                        pair < 0 ? " (warm-up)" : "",
+                        figures.values().stream()
+                                .map(value -> String.format(Locale.ROOT, "%.2f", value))
+                                .toList());
                 if (pair >= 0) {
                     figures.forEach((figure, value) -> (isBaseline ? baselines : subjects)
-                            .computeIfAbsent(figure, key -> new ArrayList<>()).add(value));
+                            .computeIfAbsent(figure, key -> new ArrayList<>())
+                            .add(value));
                 }
             }
         }
         List<List<String>> rows = new ArrayList<>(List.of(List.of(name, subject, baseline, "ratio")));
         subjects.forEach((figure, values) -> {
             List<Double> divisors = baselines.getOrDefault(figure, List.of());
-            List<Double> ratios = IntStream.range(0, divisors.size()).mapToObj(i -> values.get(i) / divisors.get(i)).toList();
+            List<Double> ratios = IntStream.range(0, divisors.size())
+                    .mapToObj(i -> values.get(i) / divisors.get(i))
+                    .toList();
             rows.add(List.of(figure, format(values), format(divisors), format(ratios)));
         });
         System.out.println("\n" + ResultsTable.markdown(rows));
@@ -145,7 +171,8 @@ final class TieredBenchMain implements Callable<Integer> {
 
     private static String format(List<Double> values) {
         return Spread.of(values)
-                .map(spread -> String.format(Locale.ROOT, "%,.2f (%,.2f–%,.2f)", spread.median(), spread.min(), spread.max()))
+                .map(spread ->
+                        String.format(Locale.ROOT, "%,.2f (%,.2f–%,.2f)", spread.median(), spread.min(), spread.max()))
                 .orElse("–");
     }
 

@@ -1,33 +1,34 @@
 package io.millrace.benchmarks.cluster;
-import io.millrace.client.MillraceClient;
-import io.millrace.cli.load.LoadGenerator;
-import java.util.HashMap;
-import io.millrace.benchmarks.servers.MillraceCluster;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.ArrayList;
-import java.util.function.BooleanSupplier;
-import io.millrace.cli.load.Payloads;
-import java.nio.file.Files;
-import java.util.function.ToLongFunction;
-import java.nio.file.Path;
-import java.util.Map;
-import io.millrace.store.ObjectStore;
-import java.util.stream.Stream;
-import java.util.NavigableMap;
-import io.millrace.benchmarks.servers.ServerCluster;
-import java.time.Duration;
-import java.util.TreeMap;
+
 import io.millrace.benchmarks.machine.ProcessUsage;
-import java.util.regex.Pattern;
-import java.io.IOException;
-import java.util.List;
-import java.util.LongSummaryStatistics;
-import io.millrace.client.consumer.Consumer;
-import io.millrace.protocol.TopicPartition;
-import io.millrace.client.admin.NewTopic;
+import io.millrace.benchmarks.servers.MillraceCluster;
+import io.millrace.benchmarks.servers.ServerCluster;
+import io.millrace.cli.load.LoadGenerator;
+import io.millrace.cli.load.Payloads;
+import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.client.admin.TopicDescription.RemoteLogDescription;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.store.ObjectStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.ToLongFunction;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The cases of {@code bin/bench tiered}. Each method measures one run, either of its case or of the baseline. */
 final class TieredScenarios implements AutoCloseable {
@@ -54,7 +55,8 @@ final class TieredScenarios implements AutoCloseable {
     /** One client for each reader of the history. */
     private final List<MillraceClient> clients = new ArrayList<>();
 
-    TieredScenarios(MillraceCluster cluster, Path directory, MillraceLoadClient load, ObjectStore store, Duration duration) {
+    TieredScenarios(
+            MillraceCluster cluster, Path directory, MillraceLoadClient load, ObjectStore store, Duration duration) {
         this.cluster = cluster;
         this.directory = directory;
         this.load = load;
@@ -66,7 +68,10 @@ final class TieredScenarios implements AutoCloseable {
     void createWriteTopics() {
         String localBytes = Integer.toString(64 << 20);
         admin.createTopic(UNTIERED, WRITE_PARTITIONS, ServerCluster.COUNT, Map.of("retention.bytes", localBytes));
-        admin.createTopic(TIERED, WRITE_PARTITIONS, ServerCluster.COUNT,
+        admin.createTopic(
+                TIERED,
+                WRITE_PARTITIONS,
+                ServerCluster.COUNT,
                 Map.of("remote.storage.enable", "true", "local.retention.bytes", localBytes));
     }
 
@@ -85,7 +90,8 @@ final class TieredScenarios implements AutoCloseable {
         long backlog = sum(topic, TieredScenarios::backlogBytes);
         await("the uploads have caught up", () -> sum(topic, TieredScenarios::backlogBytes) == 0);
         double totalSeconds = secondsSince(startNanos);
-        double megabytes = megabytes(sum(topic, partition -> partition.highWatermark().orElseThrow()) - before);
+        double megabytes =
+                megabytes(sum(topic, partition -> partition.highWatermark().orElseThrow()) - before);
         Map<String, Double> figures = new HashMap<>(Map.of(
                 "MB/s until acknowledged", megabytes / writeSeconds,
                 "MB/s until uploaded", megabytes / totalSeconds,
@@ -97,7 +103,10 @@ final class TieredScenarios implements AutoCloseable {
     }
 
     private static long backlogBytes(PartitionDescription partition) {
-        return partition.remote().map(log -> log.pendingBytes() / OBJECT_BYTES * OBJECT_BYTES).orElse(0L);
+        return partition
+                .remote()
+                .map(log -> log.pendingBytes() / OBJECT_BYTES * OBJECT_BYTES)
+                .orElse(0L);
     }
 
     /** Fills a partition that has two replicas, and waits until only its tail is local. */
@@ -105,13 +114,19 @@ final class TieredScenarios implements AutoCloseable {
         long startNanos = System.nanoTime();
         long tailBytes = bytes / 20;
         load.createTopic(LIVE, 1);
-        fill(TIERED, bytes / RECORD_BYTES, Map.of(
-                "remote.storage.enable", "true",
-                "remote.upload.interval.ms", "1000",
-                "local.retention.bytes", Long.toString(tailBytes)));
+        fill(
+                TIERED,
+                bytes / RECORD_BYTES,
+                Map.of(
+                        "remote.storage.enable", "true",
+                        "remote.upload.interval.ms", "1000",
+                        "local.retention.bytes", Long.toString(tailBytes)));
         await("the history is uploaded", () -> history().pendingBytes() == 0);
-        await("only the tail is local", () -> describe(TIERED).sizeBytes().orElseThrow() < tailBytes + 2L * OBJECT_BYTES);
-        BenchMain.log("wrote and uploaded %,d MB in %.1f s", history().sizeBytes() / 1_000_000, secondsSince(startNanos));
+        await(
+                "only the tail is local",
+                () -> describe(TIERED).sizeBytes().orElseThrow() < tailBytes + 2L * OBJECT_BYTES);
+        BenchMain.log(
+                "wrote and uploaded %,d MB in %.1f s", history().sizeBytes() / 1_000_000, secondsSince(startNanos));
         Driver.awaitIdle(TIERED, cluster.pids());
     }
 
@@ -131,7 +146,9 @@ final class TieredScenarios implements AutoCloseable {
     /** Consumes the first fifth of the history. The baseline downloads the same objects whole, one at a time. */
     Map<String, Double> read(boolean baseline) throws Exception {
         NavigableMap<Long, String> keysByEnd = new TreeMap<>();
-        store.forEachKey("", key -> DATA_KEY.matcher(key).results().forEach(end -> keysByEnd.put(Long.valueOf(end.group(1)), key)));
+        store.forEachKey(
+                "",
+                key -> DATA_KEY.matcher(key).results().forEach(end -> keysByEnd.put(Long.valueOf(end.group(1)), key)));
         long records = keysByEnd.tailMap(history().uploadedEndOffset() / 5).firstKey();
         double cpuBefore = cpuSeconds();
         double downloaded = -downloadedMegabytes();
@@ -148,7 +165,8 @@ final class TieredScenarios implements AutoCloseable {
             }
         }
         double rate = megabytes(records) / secondsSince(startNanos);
-        Map<String, Double> figures = new HashMap<>(Map.of("MB/s", rate, "downloaded, MB", downloaded + downloadedMegabytes()));
+        Map<String, Double> figures =
+                new HashMap<>(Map.of("MB/s", rate, "downloaded, MB", downloaded + downloadedMegabytes()));
         if (!baseline) {
             figures.put("broker CPU s per GB", (cpuSeconds() - cpuBefore) / megabytes(records) * 1e3);
         }
@@ -158,7 +176,8 @@ final class TieredScenarios implements AutoCloseable {
     /** Produces at a fixed rate, while each reader loops over its own part of the history on its own connection. */
     Map<String, Double> readers(boolean baseline) throws Exception {
         long share = history().localStartOffset() / READERS;
-        List<AtomicLong> counts = Stream.generate(AtomicLong::new).limit(baseline ? 0 : READERS).toList();
+        List<AtomicLong> counts =
+                Stream.generate(AtomicLong::new).limit(baseline ? 0 : READERS).toList();
         while (clients.size() < counts.size()) {
             clients.add(MillraceClient.builder().bootstrap(cluster.bootstrap()).build());
         }
@@ -211,7 +230,8 @@ final class TieredScenarios implements AutoCloseable {
         double copied;
         try (Stream<Path> files = Files.walk(directory.resolve("broker-3/data/replicas"))) {
             copied = files.filter(file -> file.toString().contains("/" + topic + "-0~"))
-                    .mapToDouble(file -> file.toFile().length() / 1e6).sum();
+                    .mapToDouble(file -> file.toFile().length() / 1e6)
+                    .sum();
         }
         reassign(topic, List.of(1, 2));
         return Map.of("until the reassignment is complete, s", seconds, "size of the new replica, MB", copied);
@@ -219,8 +239,10 @@ final class TieredScenarios implements AutoCloseable {
 
     private void reassign(String topic, List<Integer> brokers) throws InterruptedException {
         admin.reassignPartitions(Map.of(new TopicPartition(topic, 0), brokers), false);
-        await(topic + " is on the brokers " + brokers,
-                () -> describe(topic).inSyncReplicas().size() == brokers.size() && admin.listReassignments().isEmpty());
+        await(
+                topic + " is on the brokers " + brokers,
+                () -> describe(topic).inSyncReplicas().size() == brokers.size()
+                        && admin.listReassignments().isEmpty());
     }
 
     private LoadGenerator.Result produce(String topic, int partitions, int rate) {
@@ -235,7 +257,9 @@ final class TieredScenarios implements AutoCloseable {
     }
 
     private long sum(String topic, ToLongFunction<PartitionDescription> figure) {
-        return admin.describeTopic(topic).partitions().stream().mapToLong(figure).sum();
+        return admin.describeTopic(topic).partitions().stream()
+                .mapToLong(figure)
+                .sum();
     }
 
     private PartitionDescription describe(String topic) {
@@ -266,7 +290,8 @@ final class TieredScenarios implements AutoCloseable {
         long startNanos = System.nanoTime();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
-                throw new IllegalStateException("Timed out after " + TIMEOUT.toMinutes() + " minutes waiting until " + what);
+                throw new IllegalStateException(
+                        "Timed out after " + TIMEOUT.toMinutes() + " minutes waiting until " + what);
             }
             Thread.sleep(25);
         }

@@ -1,18 +1,20 @@
 package io.millrace.benchmarks.servers;
+
+import io.millrace.store.ObjectStore;
+import io.millrace.store.ObjectStores;
 import java.io.IOException;
-import java.util.concurrent.TimeUnit;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import io.millrace.store.ObjectStores;
-import java.nio.file.Files;
-import io.millrace.store.ObjectStore;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** The launcher of SeaweedFS as an S3 server on loopback. */
 public final class SeaweedStore {
     /** The system properties that give a JVM access. */
-    public static final Map<String, String> CREDENTIALS = Map.of("aws.accessKeyId", "bench", "aws.secretAccessKey", "bench");
+    public static final Map<String, String> CREDENTIALS =
+            Map.of("aws.accessKeyId", "bench", "aws.secretAccessKey", "bench");
 
     private static final String COMMAND = "weed -logtostderr server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1"
             + " -master.telemetry=false -master.volumeSizeLimitMB=8192 -volume.max=64 -filer.localSocket=filer.sock"
@@ -26,7 +28,8 @@ public final class SeaweedStore {
     }
 
     /** Starts a server on eight consecutive ports, gives this JVM access, and returns the store's URL once it works. */
-    public static String start(ProcessGroup processes, Path directory, int basePort) throws IOException, InterruptedException {
+    public static String start(ProcessGroup processes, Path directory, int basePort)
+            throws IOException, InterruptedException {
         ProcessBuilder builder = new ProcessBuilder(COMMAND.split(" ", -1)).directory(directory.toFile());
         int port = basePort;
         for (String service : List.of("-s3", "-master", "-volume", "-filer")) {

@@ -1,8 +1,8 @@
 package io.millrace.broker.logging;
-import ch.qos.logback.classic.Level;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.joran.JoranConfigurator;
@@ -28,7 +28,9 @@ class LogbackXmlTest {
         assertThat(cluster.isWarnEnabled()).isTrue();
 
         context.getLogger("ROOT").setLevel(Level.TRACE);
-        assertThat(context.getLogger("org.apache.hc.client5.http.wire").isDebugEnabled()).isFalse();
-        assertThat(context.getLogger("software.amazon.awssdk.request").isDebugEnabled()).isFalse();
+        assertThat(context.getLogger("org.apache.hc.client5.http.wire").isDebugEnabled())
+                .isFalse();
+        assertThat(context.getLogger("software.amazon.awssdk.request").isDebugEnabled())
+                .isFalse();
     }
 }

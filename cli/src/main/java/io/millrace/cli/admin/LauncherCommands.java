@@ -45,7 +45,10 @@ public final class LauncherCommands {
     static final class StartBroker extends LauncherCommand {}
 
     /** The commands that read log files. */
-    @Command(name = "log", description = "Read the logs of a stopped broker or an object store: 'log dump DIR|URL' or 'log verify DIR'.")
+    @Command(
+            name = "log",
+            description =
+                    "Read the logs of a stopped broker or an object store: 'log dump DIR|URL' or 'log verify DIR'.")
     public static final class Log extends LauncherCommand {}
 
     /** The command for disaster recovery. */

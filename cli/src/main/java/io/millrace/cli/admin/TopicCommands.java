@@ -267,16 +267,24 @@ public final class TopicCommands implements Runnable {
 
         private static Table remoteTable(TopicDescription topic) {
             Table table = new Table(
-                    "PARTITION", "LOCAL FROM", "UPLOADED TO", "LOCAL BYTES", "REMOTE BYTES", "PENDING BYTES", "UPLOAD LAG");
+                    "PARTITION",
+                    "LOCAL FROM",
+                    "UPLOADED TO",
+                    "LOCAL BYTES",
+                    "REMOTE BYTES",
+                    "PENDING BYTES",
+                    "UPLOAD LAG");
             for (PartitionDescription partition : topic.partitions()) {
-                partition.remote().ifPresent(remote -> table.row(
-                        partition.partition(),
-                        remote.localStartOffset(),
-                        remote.uploadedEndOffset(),
-                        orPlaceholder(partition.sizeBytes()),
-                        remote.sizeBytes(),
-                        remote.pendingBytes(),
-                        remote.uploadLagMillis() / 1_000 + " s"));
+                partition
+                        .remote()
+                        .ifPresent(remote -> table.row(
+                                partition.partition(),
+                                remote.localStartOffset(),
+                                remote.uploadedEndOffset(),
+                                orPlaceholder(partition.sizeBytes()),
+                                remote.sizeBytes(),
+                                remote.pendingBytes(),
+                                remote.uploadLagMillis() / 1_000 + " s"));
             }
             return table;
         }

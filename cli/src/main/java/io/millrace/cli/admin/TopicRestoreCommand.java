@@ -1,17 +1,18 @@
 package io.millrace.cli.admin;
-import io.millrace.client.admin.TopicDescription;
-import java.util.LinkedHashMap;
-import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.TopicRestore;
-import java.util.Map;
-import io.millrace.cli.support.Table;
-import io.millrace.client.admin.RestoredTopic;
+
 import io.millrace.cli.support.ClientCommand;
-import io.millrace.client.admin.Admin;
 import io.millrace.cli.support.Console;
-import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Option;
+import io.millrace.cli.support.Table;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.RestoredTopic;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.admin.TopicRestore;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** The command {@code millrace topic restore}. */
 @Command(

@@ -1,6 +1,4 @@
 package io.millrace.cli.backup;
-import java.util.OptionalLong;
-import java.io.Closeable;
 
 import io.millrace.cli.backup.Manifest.Chunk;
 import io.millrace.cli.backup.Manifest.RestorePoint;
@@ -14,12 +12,14 @@ import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
+import java.io.Closeable;
 import java.io.IOException;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -41,9 +41,9 @@ public final class BackupCommands extends CommandGroup {
         return new CommandLine(new BackupCommands())
                 .addSubcommand(new Create(console))
                 .addSubcommand(new ListPoints(console))
-.addSubcommand(new Verify(console))
+                .addSubcommand(new Verify(console))
                 .addSubcommand(new Restore(console))
-.addSubcommand(new Prune(console));
+                .addSubcommand(new Prune(console));
     }
 
     /** A command that copies records. */
@@ -74,8 +74,7 @@ public final class BackupCommands extends CommandGroup {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description =
-                    "Add a restore point to a backup. Copies only new records, and resumes an interrupted run.")
+            description = "Add a restore point to a backup. Copies only new records, and resumes an interrupted run.")
     static final class Create extends TransferCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Option(names = "--to", required = true, paramLabel = "DIR|URL", description = LOCATION)
@@ -95,9 +94,9 @@ public final class BackupCommands extends CommandGroup {
         @Override
         void transfer(MillraceClient client, TransferProgress progress) {
             try (BackupDirectory directory = BackupDirectory.at(location)) {
-int point = new BackupRun(client, directory, console, progress, transactionWait).run();
-                console.report(
-                        "created restore point " + point + " in " + directory.url() + "; copied " + progress.total() + "\n");
+                int point = new BackupRun(client, directory, console, progress, transactionWait).run();
+                console.report("created restore point " + point + " in " + directory.url() + "; copied "
+                        + progress.total() + "\n");
             } catch (IOException e) {
                 throw new CliException("cannot write the backup: " + reason(e)
                         + ". Earlier restore points are unchanged. Fix the cause, and repeat the command to resume");
@@ -125,7 +124,8 @@ int point = new BackupRun(client, directory, console, progress, transactionWait)
                         "the latest run is incomplete; finish it with `millrace backup create`, or use the last complete one with --point "
                                 + latest);
             } else if (number <= manifest.pruned() || number > latest) {
-                throw new CliException("--point is " + number + ", but the backup has the points " + (manifest.pruned() + 1) + " to " + latest);
+                throw new CliException("--point is " + number + ", but the backup has the points "
+                        + (manifest.pruned() + 1) + " to " + latest);
             }
             RestorePoint found = directory.readPoint(manifest.point(number));
             console.report("restore point " + number + " of " + latest + ", from cluster " + manifest.clusterId()
@@ -149,8 +149,6 @@ int point = new BackupRun(client, directory, console, progress, transactionWait)
             }
             return records;
         }
-
-        
     }
 
     @Command(
@@ -170,7 +168,7 @@ int point = new BackupRun(client, directory, console, progress, transactionWait)
         @Override
         public void run() {
             try (BackupDirectory directory = BackupDirectory.at(source.location)) {
-RestorePoint point = source.open(directory, console);
+                RestorePoint point = source.open(directory, console);
                 directory.verify(point.state());
                 for (SavedTopic topic : point.topics()) {
                     console.report(topic.name() + ": " + Text.records(source.verify(directory, topic)) + "\n");
@@ -241,7 +239,7 @@ RestorePoint point = source.open(directory, console);
                     names.isEmpty(), names.isEmpty() && !skipSecurity, untilMillis, replicationFactor, applyRetention);
 
             try (BackupDirectory directory = BackupDirectory.at(source.location)) {
-RestorePoint point = source.open(directory, console);
+                RestorePoint point = source.open(directory, console);
                 List<SavedTopic> topics = names.isEmpty()
                         ? point.topics()
                         : names.stream().map(name -> find(point, name)).toList();
@@ -301,7 +299,9 @@ RestorePoint point = source.open(directory, console);
         }
     }
 
-    @Command(name = "prune", mixinStandardHelpOptions = true,
+    @Command(
+            name = "prune",
+            mixinStandardHelpOptions = true,
             description = "Delete old restore points and unused files. Keeps the latest point. Needs no cluster.")
     static final class Prune implements Runnable {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -311,7 +311,10 @@ RestorePoint point = source.open(directory, console);
         @Option(names = "--keep", paramLabel = "N", description = "Keep the N latest points, whatever their age.")
         private @Nullable Integer keep;
 
-        @Option(names = "--older-than", converter = ConnectionOptions.DurationConverter.class, paramLabel = "TIME",
+        @Option(
+                names = "--older-than",
+                converter = ConnectionOptions.DurationConverter.class,
+                paramLabel = "TIME",
                 description = "Delete only points that are older than this, such as 30d.")
         private @Nullable Duration age;
 
@@ -331,12 +334,18 @@ RestorePoint point = source.open(directory, console);
         @Override
         public void run() {
             if (keep == null ? age == null : keep < 1) {
-                throw new CommandLine.ParameterException(spec.commandLine(), "expected a positive --keep, --older-than, or both");
-            } else if (age != null && spec.findOption("--older-than").originalStringValues().get(0).matches("\\d+")) {
+                throw new CommandLine.ParameterException(
+                        spec.commandLine(), "expected a positive --keep, --older-than, or both");
+            } else if (age != null
+                    && spec.findOption("--older-than")
+                            .originalStringValues()
+                            .get(0)
+                            .matches("\\d+")) {
                 // Other options read a plain number as seconds. Here, that mistake would delete backups.
                 throw new CommandLine.ParameterException(spec.commandLine(), "--older-than needs a unit, such as 30d");
             }
-            OptionalLong before = age == null ? OptionalLong.empty() : OptionalLong.of(System.currentTimeMillis() - age.toMillis());
+            OptionalLong before =
+                    age == null ? OptionalLong.empty() : OptionalLong.of(System.currentTimeMillis() - age.toMillis());
             try (BackupDirectory directory = BackupDirectory.at(location)) {
                 directory.readManifest(); // Leaves no lock in a directory that is not a backup.
                 Closeable lock = dryRun ? () -> {} : directory.lock();
@@ -345,7 +354,8 @@ RestorePoint point = source.open(directory, console);
                     if (!dryRun) {
                         plan.apply(directory);
                     }
-                    console.report((dryRun ? "would delete " : "deleted ") + Text.count(plan.points(), "restore point", "restore points")
+                    console.report((dryRun ? "would delete " : "deleted ")
+                            + Text.count(plan.points(), "restore point", "restore points")
                             + " and " + Text.count(plan.garbage().size(), "file", "files") + ", leaving "
                             + Text.count(plan.remaining().points().size(), "point", "points") + "\n");
                 }

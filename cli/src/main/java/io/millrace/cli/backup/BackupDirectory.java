@@ -1,17 +1,4 @@
 package io.millrace.cli.backup;
-import java.util.ArrayDeque;
-import java.util.List;
-import io.millrace.store.MissingObjectException;
-import java.util.Deque;
-import java.util.regex.Pattern;
-import java.util.Optional;
-import java.io.ByteArrayOutputStream;
-import io.millrace.store.ObjectStore;
-import java.util.regex.Matcher;
-import java.util.ArrayList;
-import java.util.HashSet;
-import io.millrace.store.ObjectStores;
-import java.io.ByteArrayInputStream;
 
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -22,8 +9,13 @@ import io.millrace.cli.backup.Manifest.StoredFile;
 import io.millrace.cli.support.CliException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Sha256;
+import io.millrace.store.MissingObjectException;
+import io.millrace.store.ObjectStore;
+import io.millrace.store.ObjectStores;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -32,9 +24,17 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.zip.Deflater;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
@@ -65,7 +65,8 @@ final class BackupDirectory implements Closeable {
     static BackupDirectory at(String location) {
         try {
             boolean isUrl = location.matches("\\w+:/.*");
-            return new BackupDirectory(ObjectStores.open(isUrl ? location : Path.of(location).toUri().toString()));
+            return new BackupDirectory(ObjectStores.open(
+                    isUrl ? location : Path.of(location).toUri().toString()));
         } catch (IllegalArgumentException e) {
             throw new CliException(String.valueOf(e.getMessage()));
         }
@@ -144,7 +145,9 @@ final class BackupDirectory implements Closeable {
     /** Returns whether the file exists with the right size. */
     boolean has(StoredFile file) throws IOException {
         for (StoredFile object : file.objects()) {
-            if (find(object.key(), object.sizeBytes() - 1, 2).filter(tail -> tail.length == 1).isEmpty()) {
+            if (find(object.key(), object.sizeBytes() - 1, 2)
+                    .filter(tail -> tail.length == 1)
+                    .isEmpty()) {
                 return false;
             }
         }
@@ -207,7 +210,8 @@ final class BackupDirectory implements Closeable {
     }
 
     private CliException damaged(String key, String problem) {
-        return new CliException("the backup is damaged: " + store.urlOf(key) + " " + problem + "; use another copy or backup");
+        return new CliException(
+                "the backup is damaged: " + store.urlOf(key) + " " + problem + "; use another copy or backup");
     }
 
     Output create() throws IOException {
@@ -243,7 +247,8 @@ final class BackupDirectory implements Closeable {
             if (range.available() == 0 && !objects.isEmpty()) {
                 StoredFile object = objects.element();
                 byte[] verified = position == 0 ? verifyObject(object) : new byte[0];
-                range = new ByteArrayInputStream(object.sizeBytes() <= PART_BYTES ? verified : rangeOf(object, position));
+                range = new ByteArrayInputStream(
+                        object.sizeBytes() <= PART_BYTES ? verified : rangeOf(object, position));
                 position += PART_BYTES;
                 if (position >= object.sizeBytes()) {
                     objects.remove();

@@ -1,25 +1,26 @@
 package io.millrace.cli.backup;
-import java.util.UUID;
-import java.util.Set;
-import java.nio.channels.FileChannel;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.Path;
-import java.time.Instant;
+
 import io.millrace.cli.support.CliException;
-import java.io.Closeable;
 import io.millrace.store.ObjectStore;
-import java.util.regex.Matcher;
+import java.io.Closeable;
 import java.io.IOException;
-import java.util.ArrayList;
+import java.net.URI;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.regex.Pattern;
-import java.net.URI;
-import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import java.nio.channels.OverlappingFileLockException;
+import java.util.function.LongSupplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The lock that admits one writer to a backup. Not thread-safe.
@@ -110,7 +111,8 @@ final class BackupLock {
             if (name.matches()) {
                 long expiry = Long.parseLong(name.group(1));
                 if (!name.group(2).equals(owner) && expiry > nowMillis.getAsLong()) {
-                    throw busy(". If it was killed, wait until " + Instant.ofEpochMilli(expiry) + ", or delete " + store.urlOf(key));
+                    throw busy(". If it was killed, wait until " + Instant.ofEpochMilli(expiry) + ", or delete "
+                            + store.urlOf(key));
                 }
                 keys.add(key);
             }
@@ -119,6 +121,7 @@ final class BackupLock {
     }
 
     private CliException busy(String advice) {
-        return new CliException("another `millrace backup` command is writing to " + store.urlOf("") + "; wait until it ends" + advice);
+        return new CliException(
+                "another `millrace backup` command is writing to " + store.urlOf("") + "; wait until it ends" + advice);
     }
 }

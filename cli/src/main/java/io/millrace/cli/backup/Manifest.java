@@ -1,12 +1,12 @@
 package io.millrace.cli.backup;
-import org.jspecify.annotations.Nullable;
-import com.fasterxml.jackson.annotation.JsonInclude;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The root of a backup, and the only file that is ever replaced. The names of these records' components are a file
@@ -32,7 +32,10 @@ record Manifest(String clusterId, List<StoredFile> points, int pruned, List<Save
      *
      * @param parts the pieces of a file that is too large for one object
      */
-    record StoredFile(String sha256, long sizeBytes, @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<StoredFile> parts) {
+    record StoredFile(
+            String sha256,
+            long sizeBytes,
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<StoredFile> parts) {
         List<StoredFile> objects() {
             return parts == null ? List.of(this) : parts;
         }

@@ -1,12 +1,13 @@
 package io.millrace.cli.backup;
-import java.util.OptionalLong;
+
+import io.millrace.cli.backup.Manifest.StoredFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
-import java.util.function.Consumer;
+import java.util.OptionalLong;
 import java.util.Set;
-import io.millrace.cli.backup.Manifest.StoredFile;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * The changes of one {@code backup prune}. A plan may be applied only under the lock under which it was made.
@@ -20,7 +21,8 @@ record PrunePlan(int points, Manifest remaining, Set<String> garbage) {
         Manifest manifest = directory.readManifest();
         List<StoredFile> kept = new ArrayList<>(manifest.points());
         while (kept.size() > keep
-                && (beforeMillis.isEmpty() || directory.readPoint(kept.get(0)).startedMillis() < beforeMillis.getAsLong())) {
+                && (beforeMillis.isEmpty()
+                        || directory.readPoint(kept.get(0)).startedMillis() < beforeMillis.getAsLong())) {
             kept.remove(0);
         }
         Set<String> garbage = directory.dataKeys();
@@ -28,15 +30,20 @@ record PrunePlan(int points, Manifest remaining, Set<String> garbage) {
         chunksOf(manifest.copied()).forEach(retain);
         for (StoredFile file : kept) {
             Manifest.RestorePoint point = directory.readPoint(file);
-            Stream.concat(Stream.of(file, point.state()), chunksOf(point.topics())).forEach(retain);
+            Stream.concat(Stream.of(file, point.state()), chunksOf(point.topics()))
+                    .forEach(retain);
         }
         int points = manifest.points().size() - kept.size();
-        var remaining = new Manifest(manifest.clusterId(), kept, manifest.pruned() + points, manifest.copied(), manifest.unfinished());
+        var remaining = new Manifest(
+                manifest.clusterId(), kept, manifest.pruned() + points, manifest.copied(), manifest.unfinished());
         return new PrunePlan(points, remaining, garbage);
     }
 
     private static Stream<StoredFile> chunksOf(List<Manifest.SavedTopic> topics) {
-        return topics.stream().flatMap(topic -> topic.partitions().stream()).flatMap(log -> log.chunks().stream()).map(Manifest.Chunk::file);
+        return topics.stream()
+                .flatMap(topic -> topic.partitions().stream())
+                .flatMap(log -> log.chunks().stream())
+                .map(Manifest.Chunk::file);
     }
 
     /** Replaces the manifest first. A crash then leaves only unused objects, which the next plan finds. */

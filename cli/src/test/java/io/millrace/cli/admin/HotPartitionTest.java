@@ -1,11 +1,11 @@
 package io.millrace.cli.admin;
-import java.util.Optional;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,7 +21,15 @@ class HotPartitionTest {
         for (String text : highWatermarks.split(" ", -1)) {
             OptionalLong end = text.equals("?") ? unknown : OptionalLong.of(Long.parseLong(text));
             partitions.add(new PartitionDescription(
-                    partitions.size(), List.of(1), OptionalInt.of(1), 1, unknown, end, unknown, List.of(1), Optional.empty()));
+                    partitions.size(),
+                    List.of(1),
+                    OptionalInt.of(1),
+                    1,
+                    unknown,
+                    end,
+                    unknown,
+                    List.of(1),
+                    Optional.empty()));
         }
         assertThat(HotPartition.find(partitions).map(HotPartition::partition).orElse(-1))
                 .isEqualTo(expected);

@@ -1,34 +1,36 @@
 package io.millrace.cli.backup;
-import java.util.concurrent.atomic.AtomicInteger;
-import io.millrace.protocol.Bytes;
-import java.io.ByteArrayOutputStream;
-import io.millrace.store.ObjectStore;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.UUID;
-import java.util.Objects;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.Random;
-import org.junit.jupiter.api.Test;
-import java.util.function.Consumer;
-import org.junit.jupiter.params.provider.ValueSource;
-import java.util.Arrays;
-import io.millrace.store.ObjectStores;
-import java.util.OptionalLong;
-import io.millrace.cli.support.CliException;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.util.Map;
-import io.millrace.cli.backup.Manifest.RestorePoint;
-import io.millrace.cli.backup.Manifest.StoredFile;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
-import com.google.protobuf.ByteString;
-import com.google.protobuf.BytesValue;
+
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.BytesValue;
+import io.millrace.cli.backup.Manifest.RestorePoint;
+import io.millrace.cli.backup.Manifest.StoredFile;
+import io.millrace.cli.support.CliException;
+import io.millrace.protocol.Bytes;
+import io.millrace.store.ObjectStore;
+import io.millrace.store.ObjectStores;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.Random;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the files of a backup, their pruning, and the leases that protect a bucket. */
 class BackupDirectoryTest {
@@ -39,14 +41,15 @@ class BackupDirectoryTest {
 
     BackupDirectoryTest(@TempDir Path path) {
         ObjectStore files = ObjectStores.open(path.toUri().toString());
-        store = (ObjectStore) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {ObjectStore.class}, (proxy, method, arguments) -> {
-            beforeRequest.accept(method.getName());
-            try {
-                return method.invoke(files, arguments);
-            } catch (InvocationTargetException e) {
-                throw Objects.requireNonNull(e.getCause());
-            }
-        });
+        store = (ObjectStore) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {ObjectStore.class}, (proxy, method, arguments) -> {
+                    beforeRequest.accept(method.getName());
+                    try {
+                        return method.invoke(files, arguments);
+                    } catch (InvocationTargetException e) {
+                        throw Objects.requireNonNull(e.getCause());
+                    }
+                });
         directory = new BackupDirectory(store);
     }
 
@@ -62,15 +65,21 @@ class BackupDirectoryTest {
             joined.write(store.get(part.key(), 0, BackupDirectory.PART_BYTES));
         }
         store.put(split.key(), joined.toByteArray(), joined.size());
-        String json = """
+        String json =
+                """
                 {"clusterId":"c","points":[{"sha256":"%s","sizeBytes":%s}],"copied":[],"unfinished":false}
-                """.formatted(split.sha256(), joined.size());
-        byte[] manifest = Bytes.utf8("millrace-backup 1 " + RestoreJournal.hash(Bytes.utf8(json)) + "\n" + json).toByteArray();
+                """
+                        .formatted(split.sha256(), joined.size());
+        byte[] manifest = Bytes.utf8("millrace-backup 1 " + RestoreJournal.hash(Bytes.utf8(json)) + "\n" + json)
+                .toByteArray();
         store.put("manifest", manifest, manifest.length);
 
         for (StoredFile file : List.of(split, directory.readManifest().point(1))) {
             List<Boolean> matches = new ArrayList<>();
-            directory.read(file, BytesValue.parser(), it -> matches.add(Arrays.equals(it.getValue().toByteArray(), noise)));
+            directory.read(
+                    file,
+                    BytesValue.parser(),
+                    it -> matches.add(Arrays.equals(it.getValue().toByteArray(), noise)));
             assertThat(matches).containsExactly(true);
             assertThat(directory.has(file)).isTrue();
         }
@@ -99,12 +108,21 @@ class BackupDirectoryTest {
 
         assertThatThrownBy(() -> plan.apply(directory)).hasMessage("crash");
         for (StoredFile point : directory.readManifest().points()) {
-            directory.verify(directory.readPoint(point).topics().get(0).partitions().get(0).chunks().get(0).file());
+            directory.verify(directory
+                    .readPoint(point)
+                    .topics()
+                    .get(0)
+                    .partitions()
+                    .get(0)
+                    .chunks()
+                    .get(0)
+                    .file());
         }
         PrunePlan.of(directory, 1, OptionalLong.empty()).apply(directory);
 
         assertThat(directory.dataKeys()).containsOnly(state.key(), kept.key(), unfinished.key(), second.key());
-        assertThat(directory.readManifest()).isEqualTo(new Manifest("c", List.of(second), 1, topicWith(unfinished), true));
+        assertThat(directory.readManifest())
+                .isEqualTo(new Manifest("c", List.of(second), 1, topicWith(unfinished), true));
     }
 
     @Test

@@ -1,8 +1,8 @@
 package io.millrace.client.admin;
-import java.util.Optional;
 
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;

@@ -263,7 +263,8 @@ final class Chaos implements AutoCloseable {
                 paused.add(broker);
             }
             case PARTITION, ONE_WAY, LINK, LINK_ONE_WAY -> forLinks(fault, network::cut);
-            case STORE_DOWN, STORE_HANGS, STORE_DENIES -> tiered.orElseThrow().proxy().begin(fault.kind());
+            case STORE_DOWN, STORE_HANGS, STORE_DENIES ->
+                tiered.orElseThrow().proxy().begin(fault.kind());
         }
     }
 
@@ -285,7 +286,8 @@ final class Chaos implements AutoCloseable {
             }
             case PARTITION, ONE_WAY, LINK, LINK_ONE_WAY ->
                 forLinks(fault, (from, to) -> network.heal(from, to, fault.breaksConnections()));
-            case STORE_DOWN, STORE_HANGS, STORE_DENIES -> tiered.orElseThrow().proxy().heal();
+            case STORE_DOWN, STORE_HANGS, STORE_DENIES ->
+                tiered.orElseThrow().proxy().heal();
         }
         completed.add(new CompletedFault(
                 fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));

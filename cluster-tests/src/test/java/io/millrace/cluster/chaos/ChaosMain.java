@@ -1,9 +1,9 @@
 package io.millrace.cluster.chaos;
-import java.util.ArrayList;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;

@@ -53,7 +53,8 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
 
     @Override
     public String toString() {
-        return kind + (brokers.isEmpty() ? "" : " broker " + broker()) + (brokers.size() > 1 ? " to " + brokers.get(1) : "") + " for "
-                + durationMillis + " ms" + (breaksConnections ? ", connections reset at the end" : "");
+        return kind + (brokers.isEmpty() ? "" : " broker " + broker())
+                + (brokers.size() > 1 ? " to " + brokers.get(1) : "") + " for " + durationMillis + " ms"
+                + (breaksConnections ? ", connections reset at the end" : "");
     }
 }

@@ -1,7 +1,7 @@
 package io.millrace.cluster.chaos;
-import java.util.Arrays;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;

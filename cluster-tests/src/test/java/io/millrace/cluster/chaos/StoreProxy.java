@@ -1,12 +1,13 @@
 package io.millrace.cluster.chaos;
-import java.nio.charset.StandardCharsets;
+
 import io.millrace.cluster.ProcessCluster;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.io.Closeable;
-import java.net.Socket;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 
 /**
  * A TCP proxy in front of an S3 server, which injects one outage at a time. A request that was held back is delivered

@@ -1,33 +1,34 @@
 package io.millrace.cluster.chaos;
-import java.io.IOException;
-import java.util.Random;
-import java.util.Objects;
-import io.millrace.store.SeaweedServer;
-import java.util.concurrent.CompletableFuture;
-import java.util.Queue;
-import java.util.concurrent.locks.LockSupport;
-import io.millrace.client.consumer.FetchOptions;
-import java.util.concurrent.ConcurrentHashMap;
-import io.millrace.protocol.record.StoredRecord;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.List;
-import java.util.Optional;
-import io.millrace.cluster.ProcessCluster;
+
 import io.millrace.client.MillraceClient;
-import java.util.TreeMap;
-import java.util.concurrent.Semaphore;
-import java.util.stream.Collectors;
-import java.time.Duration;
-import java.nio.file.Path;
-import java.util.Map;
-import io.millrace.client.common.MillraceException;
-import java.util.NavigableMap;
-import io.millrace.client.consumer.FetchedRecords;
-import java.util.concurrent.ConcurrentSkipListMap;
-import io.millrace.protocol.TopicPartition;
-import io.millrace.client.common.ErrorCode;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.RemoteLogDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.store.SeaweedServer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 
 /**
  * The workload of {@code --tiered}. It runs SeaweedFS behind a {@link StoreProxy}, and tiers the topics of the other
@@ -84,7 +85,8 @@ final class TieredLoad implements AutoCloseable {
         for (TopicDescription topic : client.admin().listTopics(false)) {
             if (!topic.configs().getOrDefault("cleanup.policy", "").contains("compact")) {
                 client.admin().alterTopic(topic.name(), TOPIC_SETTINGS, List.of());
-                topic.partitions().forEach(each -> endOffsets.put(new TopicPartition(topic.name(), each.partition()), 0L));
+                topic.partitions()
+                        .forEach(each -> endOffsets.put(new TopicPartition(topic.name(), each.partition()), 0L));
             }
         }
         reader.start();
@@ -99,7 +101,11 @@ final class TieredLoad implements AutoCloseable {
             var unused = fetch(partition, offset, FETCH.withFollowerRead(random.nextBoolean()))
                     .thenAccept(fetched -> {
                         endOffsets.merge(partition, fetched.available().latest(), Math::max);
-                        samples.add(new Sample(partition, offset, fetched.nextOffset(), hashes(fetched).hashCode()));
+                        samples.add(new Sample(
+                                partition,
+                                offset,
+                                fetched.nextOffset(),
+                                hashes(fetched).hashCode()));
                     })
                     .whenComplete((done, thrown) -> {
                         if (thrown != null) {
@@ -135,16 +141,22 @@ final class TieredLoad implements AutoCloseable {
     List<String> finish() {
         long remoteRecords = 0;
         for (TopicPartition partition : endOffsets.keySet()) {
-            long localStart = remote(partition).map(RemoteLogDescription::localStartOffset).orElse(0L);
+            long localStart = remote(partition)
+                    .map(RemoteLogDescription::localStartOffset)
+                    .orElse(0L);
             NavigableMap<Long, Integer> log = readAll(partition);
             remoteRecords += log.headMap(localStart).size();
             samples.stream()
                     .filter(each -> each.partition().equals(partition)
-                            && each.hash() != log.subMap(each.offset(), each.nextOffset()).hashCode())
+                            && each.hash()
+                                    != log.subMap(each.offset(), each.nextOffset())
+                                            .hashCode())
                     .forEach(each -> problems.add(each + " differs from the final log"));
         }
         String logs = cluster.log(1) + cluster.log(2) + cluster.log(3);
-        long storeFailures = logs.lines().filter(line -> line.matches(".* cannot (update|read) its remote log.*")).count();
+        long storeFailures = logs.lines()
+                .filter(line -> line.matches(".* cannot (update|read) its remote log.*"))
+                .count();
         System.out.printf(
                 "tiered: %d partitions, %d records read back from the store, %d store failures logged%n",
                 endOffsets.size(), remoteRecords, storeFailures);
@@ -159,14 +171,22 @@ final class TieredLoad implements AutoCloseable {
     }
 
     private Optional<RemoteLogDescription> remote(TopicPartition partition) {
-        return client.admin().describeTopic(partition.topic()).partitions().get(partition.partition()).remote();
+        return client.admin()
+                .describeTopic(partition.topic())
+                .partitions()
+                .get(partition.partition())
+                .remote();
     }
 
     private NavigableMap<Long, Integer> readAll(TopicPartition partition) {
         NavigableMap<Long, Integer> log = new TreeMap<>();
-        long end = client.reader(partition.topic(), partition.partition()).offsets().join().latest();
+        long end = client.reader(partition.topic(), partition.partition())
+                .offsets()
+                .join()
+                .latest();
         for (long next = 0; next < end; ) {
-            FetchedRecords fetched = fetch(partition, next, FetchOptions.DEFAULT).join();
+            FetchedRecords fetched =
+                    fetch(partition, next, FetchOptions.DEFAULT).join();
             log.putAll(hashes(fetched));
             next = fetched.nextOffset();
         }

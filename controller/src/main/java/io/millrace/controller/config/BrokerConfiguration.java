@@ -1,7 +1,7 @@
 package io.millrace.controller.config;
-import io.millrace.controller.setting.Setting;
 
 import io.millrace.controller.metadata.DynamicSettings;
+import io.millrace.controller.setting.Setting;
 import java.util.Map;
 import java.util.Optional;
 

@@ -1,9 +1,9 @@
 package io.millrace.controller.metadata;
-import java.util.Objects;
 
 import io.millrace.controller.setting.Setting;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * The rules for a change of a topic's tiering settings. They depend on the cluster, so unlike those in

@@ -277,8 +277,6 @@ public final class TopicSetting {
         return setting;
     }
 
-    
-
     private static CompressionTypes codecs(String text) {
         try {
             return CompressionTypes.of(text);

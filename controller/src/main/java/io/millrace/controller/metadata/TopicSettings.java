@@ -1,7 +1,4 @@
 package io.millrace.controller.metadata;
-import static io.millrace.controller.metadata.TopicSetting.REMOTE_RESTORE_SOURCE;
-import static io.millrace.controller.metadata.TopicSetting.REMOTE_LOG_COPY_DISABLE;
-import static io.millrace.controller.metadata.TopicSetting.REMOTE_STORAGE_ENABLE;
 
 import static io.millrace.controller.metadata.TopicSetting.CLEANUP_POLICY;
 import static io.millrace.controller.metadata.TopicSetting.COMPRESSION_THRESHOLD_BYTES;
@@ -23,6 +20,9 @@ import static io.millrace.controller.metadata.TopicSetting.MESSAGE_TIMESTAMP_TYP
 import static io.millrace.controller.metadata.TopicSetting.MIN_CLEANABLE_DIRTY_RATIO;
 import static io.millrace.controller.metadata.TopicSetting.MIN_COMPACTION_LAG_MS;
 import static io.millrace.controller.metadata.TopicSetting.MIN_INSYNC_REPLICAS;
+import static io.millrace.controller.metadata.TopicSetting.REMOTE_LOG_COPY_DISABLE;
+import static io.millrace.controller.metadata.TopicSetting.REMOTE_RESTORE_SOURCE;
+import static io.millrace.controller.metadata.TopicSetting.REMOTE_STORAGE_ENABLE;
 import static io.millrace.controller.metadata.TopicSetting.RETENTION_BYTES;
 import static io.millrace.controller.metadata.TopicSetting.RETENTION_MS;
 import static io.millrace.controller.metadata.TopicSetting.SEGMENT_BYTES;

@@ -194,7 +194,8 @@ public final class MetadataCodec {
         }
         if (type == MetadataCommand.CreateTopic.class || type == MetadataCommand.AlterTopic.class) {
             addAbsentOwner(envelope);
-        } else if (type == MetadataCommand.RegisterBroker.class || type == MetadataCommand.BootstrapFeatureLevel.class) {
+        } else if (type == MetadataCommand.RegisterBroker.class
+                || type == MetadataCommand.BootstrapFeatureLevel.class) {
             addAbsentListeners(envelope.path("broker"));
         }
         return JSON.treeToValue(envelope, type);

@@ -1,14 +1,14 @@
 package io.millrace.controller.quorum;
-import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.BrokerRegistration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.Samples;
 import io.millrace.controller.SecuritySamples;
+import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.SecurityChange;
@@ -54,7 +54,8 @@ class MetadataCodecTest {
     private static final List<MetadataCommand> COMMANDS = List.of(
             new MetadataCommand.ClaimController(4, 2, "6f9619ff"),
             new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(1))),
-            new MetadataCommand.RegisterBroker(5, Optional.of("6f9619ff"), Optional.of("old"), ofLevelOne(Samples.broker(2))),
+            new MetadataCommand.RegisterBroker(
+                    5, Optional.of("6f9619ff"), Optional.of("old"), ofLevelOne(Samples.broker(2))),
             Samples.createTopic(5, "orders", 2, List.of(List.of(1, 2), List.of(2, 1))),
             Samples.createTopic(5, "logs", 1, List.of(List.of(1)), FLUSHED_BY_OS),
             new MetadataCommand.DeleteTopic(5, "orders", 17),
@@ -73,7 +74,8 @@ class MetadataCodecTest {
             new MetadataCommand.SetBrokerState(5, 2, BrokerState.DRAINING),
             new MetadataCommand.SetBrokerState(5, 2, BrokerState.ACTIVE),
             new MetadataCommand.UnregisterBroker(5, 2),
-            new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), ofLevelOne(Samples.withCapacity(3, 2.5))),
+            new MetadataCommand.RegisterBroker(
+                    5, Optional.empty(), Optional.empty(), ofLevelOne(Samples.withCapacity(3, 2.5))),
             new MetadataCommand.ReassignPartitions(
                     5,
                     List.of(
@@ -103,9 +105,12 @@ class MetadataCodecTest {
     void snapshotFormatMatchesTheGoldenFile() throws IOException {
         ClusterMetadata metadata = Samples.cluster(Set.of(1));
         for (MetadataCommand command : List.of(
-                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(1))),
-                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(2))),
-                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.withCapacity(3, 2.5))),
+                new MetadataCommand.RegisterBroker(
+                        1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(1))),
+                new MetadataCommand.RegisterBroker(
+                        1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.broker(2))),
+                new MetadataCommand.RegisterBroker(
+                        1, Optional.empty(), Optional.empty(), ofLevelOne(Samples.withCapacity(3, 2.5))),
                 Samples.createTopic(1, "orders", 1, List.of(List.of(1), List.of(1))),
                 new MetadataCommand.AlterTopic(1, "orders", 5, FLUSHED_BY_OS, List.of(List.of(1)), ""),
                 reassign(0, 2),
@@ -276,6 +281,13 @@ class MetadataCodecTest {
     /** The golden files do not follow the levels that this build supports. */
     private static BrokerRegistration ofLevelOne(BrokerRegistration b) {
         return new BrokerRegistration(
-                b.brokerId(), b.directoryId(), b.client(), b.http(), b.rack(), b.capacity(), new FeatureRange(1, 1), List.of());
+                b.brokerId(),
+                b.directoryId(),
+                b.client(),
+                b.http(),
+                b.rack(),
+                b.capacity(),
+                new FeatureRange(1, 1),
+                List.of());
     }
 }

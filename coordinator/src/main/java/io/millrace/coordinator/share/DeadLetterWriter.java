@@ -1,5 +1,4 @@
 package io.millrace.coordinator.share;
-import java.util.OptionalLong;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.share.state.MessageLocation;
@@ -17,6 +16,7 @@ import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -80,8 +80,9 @@ final class DeadLetterWriter {
         TopicMetadata source = topics.find(effect.topicId()).orElse(null);
         CompletionStage<Set<MessageLocation>> lost = source == null
                 ? CompletableFuture.completedFuture(Set.copyOf(messages))
-                : targets.partitionFor(source).thenCompose(target -> reader.read(messages, 2 * WriteId.BATCH_BYTES_MAX, OptionalLong.empty())
-                        .thenCompose(records -> append(effect, source.name(), target, records)));
+                : targets.partitionFor(source)
+                        .thenCompose(target -> reader.read(messages, 2 * WriteId.BATCH_BYTES_MAX, OptionalLong.empty())
+                                .thenCompose(records -> append(effect, source.name(), target, records)));
         return lost.thenApply(locations -> new ShareResult.DeadLettersWritten(effect.group(), effect.id(), locations));
     }
 

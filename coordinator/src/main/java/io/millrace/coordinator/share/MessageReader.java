@@ -1,6 +1,4 @@
 package io.millrace.coordinator.share;
-import java.util.concurrent.TimeUnit;
-import java.util.OptionalLong;
 
 import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.coordinator.transfer.PartitionReader;
@@ -12,9 +10,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 /** The reader of the payloads of a share group's messages. Thread-safe. */
@@ -46,7 +46,8 @@ public final class MessageReader {
      * @param bytesMax the limit for each partition; its first message may exceed it
      * @param timeoutMillis the time after which a partition counts as unavailable
      */
-    public CompletionStage<List<Outcome>> read(List<MessageLocation> messages, int bytesMax, OptionalLong timeoutMillis) {
+    public CompletionStage<List<Outcome>> read(
+            List<MessageLocation> messages, int bytesMax, OptionalLong timeoutMillis) {
         Map<PartitionKey, IntStream.Builder> indexes = new TreeMap<>();
         for (int i = 0; i < messages.size(); i++) {
             indexes.computeIfAbsent(messages.get(i).payloadPartition(), absent -> IntStream.builder())
@@ -64,14 +65,13 @@ public final class MessageReader {
             if (timeoutMillis.isPresent()) {
                 read = read.orTimeout(timeoutMillis.getAsLong(), TimeUnit.MILLISECONDS);
             }
-            reads.add(read
-                    .thenAccept(result -> {
-                        long[] found = new long[result.records().size()];
-                        Arrays.setAll(found, i -> result.records().get(i).offset());
-                        for (int index : wanted) {
-                            outcomes[index] = outcomeOf(messages.get(index), result, found);
-                        }
-                    }));
+            reads.add(read.thenAccept(result -> {
+                long[] found = new long[result.records().size()];
+                Arrays.setAll(found, i -> result.records().get(i).offset());
+                for (int index : wanted) {
+                    outcomes[index] = outcomeOf(messages.get(index), result, found);
+                }
+            }));
         });
         return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
                 .handle((done, failure) -> Arrays.asList(outcomes));

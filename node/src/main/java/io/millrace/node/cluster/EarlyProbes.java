@@ -1,11 +1,11 @@
 package io.millrace.node.cluster;
-import io.millrace.node.security.tls.BrokerTls;
-import io.millrace.node.storage.DataDirectory;
 
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
+import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.ClusterRecord;
+import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.StartupException;
 import java.io.IOException;
 import java.net.InetSocketAddress;

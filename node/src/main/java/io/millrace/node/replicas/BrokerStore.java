@@ -1,11 +1,11 @@
 package io.millrace.node.replicas;
-import java.util.Objects;
-import io.millrace.store.ObjectStores;
 
 import io.millrace.store.MissingObjectException;
 import io.millrace.store.ObjectStore;
+import io.millrace.store.ObjectStores;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 

@@ -1,44 +1,45 @@
 package io.millrace.node.replicas;
-import io.millrace.node.error.ApiError;
-import java.util.concurrent.Semaphore;
-import io.millrace.tiering.StoreBrowser;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
-import io.millrace.tiering.TieredStorage;
-import io.millrace.tiering.RemotePartition;
-import io.millrace.tiering.RemoteManifest;
-import io.millrace.tiering.ObjectKeys;
-import io.millrace.partition.net.RateLimitedLog;
-import io.millrace.partition.replica.remote.TieringPolicy;
-import io.millrace.partition.replica.api.RemoteStatus;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.node.storage.StartupException;
-import io.millrace.node.config.InvalidSettingsException;
-import io.millrace.node.config.BrokerSettings;
-import io.millrace.controller.metadata.TieringRules;
-import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.controller.metadata.TopicSetting;
-import io.millrace.controller.metadata.TopicMetadata;
+
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.setting.TextType;
+import io.millrace.controller.metadata.TieringRules;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.setting.Setting;
+import io.millrace.controller.setting.TextType;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.InvalidSettingsException;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.storage.StartupException;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.RemoteStatus;
+import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.store.ObjectStores;
-import java.util.stream.Collectors;
-import java.util.function.Supplier;
-import java.util.function.LongPredicate;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
-import java.util.TreeMap;
-import java.util.Set;
-import java.util.OptionalInt;
-import java.util.Optional;
-import java.util.Objects;
-import java.util.Map;
-import java.util.List;
-import java.io.IOException;
+import io.millrace.tiering.ObjectKeys;
+import io.millrace.tiering.RemoteManifest;
+import io.millrace.tiering.RemotePartition;
+import io.millrace.tiering.StoreBrowser;
+import io.millrace.tiering.TieredStorage;
 import java.io.Closeable;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
+import java.util.function.LongPredicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The connection between the metadata and a broker's {@link TieredStorage}, which is created on first use. It builds
@@ -192,11 +193,9 @@ public final class BrokerTiering implements AutoCloseable {
         if (!hasStore()) {
             return;
         }
-        
-        checking.startIfDue(
-                monotonicMillis,
-                CHECK_INTERVAL_MILLIS,
-                () -> storage().inBackground(() -> check.run(clusterId.get(), liveBrokers, hasTieredTopics())));
+
+        checking.startIfDue(monotonicMillis, CHECK_INTERVAL_MILLIS, () -> storage()
+                .inBackground(() -> check.run(clusterId.get(), liveBrokers, hasTieredTopics())));
         if (metadata.controllerId().equals(OptionalInt.of(settings.brokerId()))) {
             // An upload that was in flight can complete after the first collection.
             boolean repeats = collecting.endedMillis < lastDeletionMillis + 3 * RETRY_MILLIS;

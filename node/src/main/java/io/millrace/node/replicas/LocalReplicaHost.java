@@ -1,5 +1,4 @@
 package io.millrace.node.replicas;
-import java.util.concurrent.CompletableFuture;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -46,6 +45,7 @@ import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 

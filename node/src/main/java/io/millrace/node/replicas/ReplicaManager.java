@@ -1,5 +1,4 @@
 package io.millrace.node.replicas;
-import io.millrace.controller.metadata.TieringRules;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -13,6 +12,7 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.Reassignment;
+import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.routing.LeaderDirectory;

@@ -1,13 +1,13 @@
 package io.millrace.node.replicas;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
-import io.millrace.store.ObjectStores;
 
-import java.util.TreeSet;
-import java.util.Set;
-import java.util.Optional;
-import java.util.List;
+import io.millrace.store.ObjectStores;
 import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The check that a broker's object store works, and that the other brokers use the same one. For that, each broker
@@ -68,7 +68,8 @@ final class StoreCheck {
         if (missing.remove(brokerId)) {
             store.put(directory + brokerId, new byte[0], 0);
         }
-        List<Integer> confirmed = missing.stream().filter(missingBefore::contains).toList();
+        List<Integer> confirmed =
+                missing.stream().filter(missingBefore::contains).toList();
         missingBefore = missing;
         return confirmed.isEmpty()
                 ? Optional.empty()

@@ -1,10 +1,12 @@
 package io.millrace.node.replicas;
-import org.junit.jupiter.api.io.TempDir;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.millrace.store.ObjectStores;
+import java.nio.file.Path;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import java.nio.file.Path;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.io.TempDir;
 
 class StoreCheckTest {
     private static final Set<Integer> BROKERS = Set.of(1, 2);
@@ -33,6 +35,7 @@ class StoreCheckTest {
     }
 
     private static StoreCheck check(Path directory, int brokerId) {
-        return new StoreCheck(new BrokerStore(ObjectStores.open(directory.toUri().toString())), brokerId);
+        return new StoreCheck(
+                new BrokerStore(ObjectStores.open(directory.toUri().toString())), brokerId);
     }
 }

@@ -1,5 +1,4 @@
 package io.millrace.partition.hosting;
-import java.util.concurrent.CompletableFuture;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -13,6 +12,7 @@ import akka.cluster.sharding.typed.javadsl.EntityTypeKey;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**

@@ -1,8 +1,9 @@
 package io.millrace.partition.metrics;
-import java.util.Optional;
-import org.jspecify.annotations.Nullable;
+
 import java.time.Duration;
+import java.util.Optional;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** The reads of one remote log that its leader could not serve, for health checks. Thread-safe. */
 public final class RemoteReadFailures {

@@ -6,7 +6,6 @@ import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.TransactionIndex;
-import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.RecentFsyncs;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.EntryType;
@@ -223,8 +222,6 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         return spec.tiering().filter(TieringPolicy::restored).isPresent()
                 && (manifest() == null || offsets().highWatermark() < restoredEndOffset());
     }
-
-    
 
     @Override
     public boolean isLogStartOffsetKnown() {

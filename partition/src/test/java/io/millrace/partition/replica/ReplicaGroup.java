@@ -1,6 +1,4 @@
 package io.millrace.partition.replica;
-import io.millrace.partition.replica.remote.TieringPolicy;
-import java.util.function.Function;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
@@ -39,6 +37,7 @@ import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.SegmentPolicy;
+import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.RecordBatch;
@@ -54,6 +53,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 
 /**

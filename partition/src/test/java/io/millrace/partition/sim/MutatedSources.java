@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  * patched and compiled in memory, so the shipped code needs no hooks for planting bugs.
  */
 public final class MutatedSources extends ClassLoader {
-    private static final List<String> RELOADED_PACKAGES = List.of("io.millrace.partition.", "io.millrace.controller.", "io.millrace.tiering.");
+    private static final List<String> RELOADED_PACKAGES =
+            List.of("io.millrace.partition.", "io.millrace.controller.", "io.millrace.tiering.");
     /** The module directories, which are siblings of the working directory. */
     private static final List<String> MODULES = List.of("partition", "controller", "tiering");
 

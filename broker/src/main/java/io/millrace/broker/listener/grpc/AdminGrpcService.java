@@ -1,6 +1,4 @@
 package io.millrace.broker.listener.grpc;
-import io.millrace.protocol.v1.RestoreTopicResponse;
-import io.millrace.protocol.v1.RestoreTopicRequest;
 
 import akka.grpc.javadsl.Metadata;
 import io.millrace.api.admin.AdminApi;
@@ -42,6 +40,8 @@ import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceLeadersResponse;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import io.millrace.protocol.v1.RebalanceReplicasResponse;
+import io.millrace.protocol.v1.RestoreTopicRequest;
+import io.millrace.protocol.v1.RestoreTopicResponse;
 import io.millrace.protocol.v1.SkipStalledWriteRequest;
 import io.millrace.protocol.v1.SkipStalledWriteResponse;
 import io.millrace.protocol.v1.TransferLeaderRequest;

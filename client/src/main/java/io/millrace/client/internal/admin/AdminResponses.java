@@ -1,5 +1,4 @@
 package io.millrace.client.internal.admin;
-import io.millrace.protocol.v1.RemoteLogState;
 
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;
@@ -31,6 +30,7 @@ import io.millrace.protocol.v1.PartitionState;
 import io.millrace.protocol.v1.Reassignment;
 import io.millrace.protocol.v1.RebalanceLeadersResponse;
 import io.millrace.protocol.v1.RebalanceReplicasResponse;
+import io.millrace.protocol.v1.RemoteLogState;
 import io.millrace.protocol.v1.ReplicaLoad;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.TopicPartitions;

@@ -84,6 +84,7 @@ final class RaftMember {
 
     /** True from the start of building a snapshot until the log prefix has been deleted. */
     private boolean truncatingPrefix;
+
     private boolean reportsDroppedEntries;
     /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
     private long nextTruncationIndex;

@@ -135,7 +135,14 @@ public sealed interface PartitionCommand extends ReplicaMessage {
         /** Returns a linearizable copy of this fetch. */
         public Fetch linearizable() {
             return new Fetch(
-                    requestId, offset, maxBytes, minBytes, maxWaitMillis, mode.asLinearizable(), zeroCopyBytesMax, replyTo);
+                    requestId,
+                    offset,
+                    maxBytes,
+                    minBytes,
+                    maxWaitMillis,
+                    mode.asLinearizable(),
+                    zeroCopyBytesMax,
+                    replyTo);
         }
 
         public Fetch(

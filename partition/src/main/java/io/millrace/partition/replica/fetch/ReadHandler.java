@@ -1,7 +1,4 @@
 package io.millrace.partition.replica.fetch;
-import io.millrace.partition.net.RateLimitedLog;
-import org.slf4j.LoggerFactory;
-import io.millrace.partition.metrics.RemoteReadFailures;
 
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
@@ -9,6 +6,8 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.metrics.RemoteReadFailures;
+import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.TransactionIndex;
@@ -47,6 +46,7 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Serves a replica's fetch and offset requests from the committed part of its log, including long polls. A follower
@@ -423,7 +423,8 @@ public final class ReadHandler {
         } else if (damaged && read instanceof Fetch fetch && !fetch.mode().linearizable()) {
             read(fetch.linearizable()); // a newer leader may have deleted the object
         } else if (damaged && read instanceof GetOffsets get && !get.mode().linearizable()) {
-            read(new GetOffsets(get.requestId(), get.timestampMillis(), get.mode().asLinearizable(), get.replyTo()));
+            read(new GetOffsets(
+                    get.requestId(), get.timestampMillis(), get.mode().asLinearizable(), get.replyTo()));
         } else if (read instanceof Fetch fetch) {
             respond(fetch, remoteFailure(fetch.requestId(), fetch.offset(), damaged, problem));
         } else if (read instanceof GetOffsets get) {

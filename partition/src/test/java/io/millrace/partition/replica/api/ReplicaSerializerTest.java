@@ -1,5 +1,4 @@
 package io.millrace.partition.replica.api;
-import io.millrace.partition.serialization.JacksonSerializable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -20,6 +19,7 @@ import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.serialization.JacksonSerializable;
 import java.io.NotSerializableException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

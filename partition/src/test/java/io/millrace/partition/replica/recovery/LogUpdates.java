@@ -1,7 +1,8 @@
 package io.millrace.partition.replica.recovery;
+
 import io.millrace.partition.producer.ProducerState;
-import java.util.List;
 import io.millrace.partition.raft.model.Entry;
+import java.util.List;
 
 /** Access to {@link LoggedWrites} for the tests of other modules. */
 public final class LogUpdates {

@@ -277,7 +277,8 @@ final class ConfigHandlers {
         ConfigChange change = new ConfigChange();
         alteration.operations().forEach(one -> change.addAllowingLists(one.name(), one.type(), one.value()));
         if (!alteration.incremental()) {
-            change.resetOthers(TopicSettingValue.NAMES.stream().filter(name -> !name.equals(TopicSettingValue.RESTORE_SOURCE)));
+            change.resetOthers(
+                    TopicSettingValue.NAMES.stream().filter(name -> !name.equals(TopicSettingValue.RESTORE_SOURCE)));
         }
         for (String name : change.set().keySet()) {
             if (!TopicSettingValue.NAMES.contains(name)) {

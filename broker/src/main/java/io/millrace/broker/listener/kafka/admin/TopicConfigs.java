@@ -12,8 +12,12 @@ import java.util.Set;
 /** A topic's settings as Kafka configs, with the broker configs from which they inherit. */
 final class TopicConfigs {
     /** Tools copy a topic's configs to Kafka, which refuses these. They are listed only if they are set. */
-    private static final Set<String> MILLRACE_ONLY =
-            Set.of("flush.policy", "compression.types", "compression.threshold.bytes", "deduplication.window.ms", "remote.upload.interval.ms");
+    private static final Set<String> MILLRACE_ONLY = Set.of(
+            "flush.policy",
+            "compression.types",
+            "compression.threshold.bytes",
+            "deduplication.window.ms",
+            "remote.upload.interval.ms");
 
     private TopicConfigs() {}
 
