@@ -6,7 +6,13 @@ import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.store.MissingObjectException;
 import io.millrace.store.ObjectStore;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 
@@ -25,6 +31,7 @@ final class ObjectCache<V> {
 
     private final ObjectStore store;
     private final Cache<Part, Sized<V>> cache;
+    private final Map<Part, CompletableFuture<?>> prefetches = new ConcurrentHashMap<>();
 
     ObjectCache(ObjectStore store, long bytesMax) {
         this.store = store;
@@ -37,10 +44,46 @@ final class ObjectCache<V> {
 
     /** @param parser throws IllegalArgumentException if the bytes are corrupt */
     V get(Part part, Function<byte[], V> parser) throws IOException {
+        CompletableFuture<?> prefetch = prefetches.get(part);
+        if (prefetch != null) {
+            prefetch.join();
+        }
         try {
             return cache.get(part, () -> load(part, parser)).value();
         } catch (ExecutionException e) {
             throw e.getCause() instanceof IOException failure ? failure : new IOException(e);
+        }
+    }
+
+    /** Downloads adjacent parts of one object with one request. Errors are left for {@link #get} to report. */
+    void prefetch(List<Part> adjacent, Function<byte[], V> parser) {
+        CompletableFuture<Boolean> done = new CompletableFuture<>();
+        List<Part> parts = new ArrayList<>();
+        try {
+            for (Part part : adjacent) {
+                if (cache.getIfPresent(part) == null && prefetches.putIfAbsent(part, done) == null) {
+                    parts.add(part);
+                }
+            }
+            if (parts.isEmpty()) {
+                return;
+            }
+            long start = parts.get(0).position();
+            Part last = parts.get(parts.size() - 1);
+            byte[] range = store.get(last.key(), start, Math.toIntExact(last.position() + last.length() - start));
+            for (Part part : parts) {
+                int from = (int) (part.position() - start);
+                if (from + part.length() <= range.length
+                        && part.checksum().orElseThrow() == Block.checksum(range, from, part.length())) {
+                    byte[] bytes = Arrays.copyOfRange(range, from, from + part.length());
+                    cache.put(part, new Sized<>(parser.apply(bytes), bytes.length));
+                }
+            }
+        } catch (IOException e) {
+            // The read that needs a part downloads it again.
+        } finally {
+            parts.forEach(prefetches::remove);
+            done.complete(true);
         }
     }
 

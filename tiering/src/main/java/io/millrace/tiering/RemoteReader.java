@@ -84,7 +84,11 @@ public final class RemoteReader {
     }
 
     /** A block, and the key of its object. */
-    record Location(String key, Block block) {}
+    record Location(String key, Block block) {
+        ObjectCache.Part part() {
+            return new ObjectCache.Part(key, block.position(), block.sizeBytes(), OptionalInt.of(block.checksum()));
+        }
+    }
 
     Location locate(RemoteManifest manifest, long offset) throws IOException {
         List<ObjectRef> path = pathTo(manifest, offset);
@@ -101,11 +105,13 @@ public final class RemoteReader {
                         .orElseThrow());
     }
 
-    byte[] download(Location at) throws IOException {
-        Block block = at.block();
-        return blocks.get(
-                new ObjectCache.Part(at.key(), block.position(), block.sizeBytes(), OptionalInt.of(block.checksum())),
-                bytes -> bytes);
+    private byte[] download(Location at) throws IOException {
+        return blocks.get(at.part(), bytes -> bytes);
+    }
+
+    /** Caches adjacent blocks of one object, unless that fails. */
+    void prefetch(List<Location> adjacent) {
+        blocks.prefetch(adjacent.stream().map(Location::part).toList(), bytes -> bytes);
     }
 
     /** Returns the pages and then the data object that cover an offset, or an empty list if none does. */

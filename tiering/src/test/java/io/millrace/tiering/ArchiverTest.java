@@ -82,6 +82,26 @@ class ArchiverTest {
     }
 
     @Test
+    void sequentialReaderGetsSeveralBlocksPerRequestAndNoDamagedOne() throws IOException {
+        var prepared =
+                archiver.prepare(PARTITION, Fixtures.round(upload(null, 0, 0), 0, 24), Fixtures.endlessLog(600_000));
+        RemoteReader cached = new RemoteReader(store, 128 << 20);
+        ReadAhead readAhead = new ReadAhead(cached, Runnable::run, 128 << 20);
+        RemoteManifest manifest = cached.manifest(prepared.pointer().key());
+        RemoteReader.Location last = cached.locate(manifest, 23);
+        store.bytesOf(last.key())[last.block().position() + 100] ^= 1;
+        store.gets.set(0);
+
+        for (long offset = 0; offset < 23; offset++) {
+            assertThat(cached.read(manifest, offset, 1).slice().nextOffset()).isEqualTo(offset + 1);
+            readAhead.onRead(PARTITION.directory(), manifest, offset, offset + 1);
+        }
+
+        assertThat(store.gets.get()).isLessThan(10);
+        assertThatThrownBy(() -> cached.read(manifest, 23, 1)).isInstanceOf(DamagedObjectException.class);
+    }
+
+    @Test
     void restoreRefusesASourceThatIsAbsentOrHasLostItsManifest() throws IOException {
         RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
         MemoryStore.Action restore =
