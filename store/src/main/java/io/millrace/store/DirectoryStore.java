@@ -192,7 +192,7 @@ final class DirectoryStore implements ObjectStore {
                 }
             }
         } catch (DirectoryIteratorException e) {
-            requireMissing("list", directory, e.getCause());
+            requireMissing("list", directory, Objects.requireNonNull(e.getCause()));
         } catch (FileSystemException e) {
             if (!pathOf(directory).toString().equals(e.getFile())) {
                 throw e; // from the visitor

@@ -1,4 +1,5 @@
 package io.millrace.cli;
+import java.util.Objects;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -86,7 +87,7 @@ class TieredReadersTest {
                 "segment.ms", "1");
         topics.forEach((topic, count) -> client.admin().createTopic(topic, count, 1, tiered));
         BiFunction<String, Long, Stream<ProducerRecord>> toAll =
-                (value, time) -> topics.keySet().stream().flatMap(topic -> IntStream.range(0, topics.get(topic))
+                (value, time) -> topics.keySet().stream().flatMap(topic -> IntStream.range(0, topics.getOrDefault(topic, 0))
                         .mapToObj(i -> new ProducerRecord(topic, i, null, Bytes.utf8(value), time, List.of())));
         try (var producer = client.transactionalProducer("history")) {
             producer.initTransactions();
@@ -125,7 +126,7 @@ class TieredReadersTest {
             consumer.assign(List.of(new TopicPartition("intact", 0)));
             consumer.seek(new TopicPartition("intact", 0), 0);
             assertThat(take(expected.size(), () -> consumer.poll(POLL)))
-                    .map(record -> record.value().toUtf8())
+                    .map(record -> Objects.requireNonNull(record.value()).toUtf8())
                     .isEqualTo(expected);
         }
     }

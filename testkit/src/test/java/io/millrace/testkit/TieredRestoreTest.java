@@ -1,4 +1,5 @@
 package io.millrace.testkit;
+import java.net.InetAddress;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -283,7 +284,7 @@ class TieredRestoreTest {
                 .build();
         ByteBuffer bytes = request.serializeWithHeader(new RequestHeader(request.apiKey(), request.version(), "", 1));
         try (Socket socket =
-                new Socket("127.0.0.1", URI.create("//" + target.bootstrap()).getPort())) {
+                new Socket(InetAddress.getLoopbackAddress(), URI.create("//" + target.bootstrap()).getPort())) {
             socket.getOutputStream()
                     .write(ByteBuffer.allocate(4 + bytes.limit())
                             .putInt(bytes.limit())
