@@ -23,6 +23,7 @@
     <module>partition</module>
     <module>store</module>
     <module>tiering</module>
+    <module>schema</module>
     <module>controller</module>
     <module>node</module>
     <module>coordinator</module>
@@ -182,6 +183,11 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-tiering</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-schema</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -496,12 +502,46 @@
         <version>${kafka.version}</version>
       </dependency>
 
-      <!-- Validates HTTP responses against openapi.yaml. The last release line for Jackson 2. -->
+      <!-- The schema languages. The excluded libraries serve container files and code generation. -->
       <dependency>
         <groupId>com.networknt</groupId>
         <artifactId>json-schema-validator</artifactId>
         <version>1.5.9</version>
-        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.avro</groupId>
+        <artifactId>avro</artifactId>
+        <version>1.12.2</version>
+        <exclusions>
+          <exclusion>
+            <groupId>org.apache.commons</groupId>
+            <artifactId>commons-compress</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.squareup.wire</groupId>
+        <artifactId>wire-schema-jvm</artifactId>
+        <version>7.2.2</version>
+        <exclusions>
+          <exclusion>
+            <groupId>com.squareup</groupId>
+            <artifactId>kotlinpoet-jvm</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>com.palantir.javapoet</groupId>
+            <artifactId>javapoet</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>com.google.guava</groupId>
+            <artifactId>guava</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>org.jetbrains.kotlin</groupId>
+        <artifactId>kotlin-stdlib</artifactId>
+        <version>2.3.20</version>
       </dependency>
 
       <!-- Decodes exported spans. The last release for protobuf 3. -->
