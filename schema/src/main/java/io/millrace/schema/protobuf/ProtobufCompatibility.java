@@ -1,0 +1,133 @@
+package io.millrace.schema.protobuf;
+
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor.Type;
+import com.google.protobuf.Descriptors.FileDescriptor;
+import com.google.protobuf.Descriptors.GenericDescriptor;
+import com.google.protobuf.Descriptors.OneofDescriptor;
+import io.millrace.schema.format.Budget;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+
+/**
+ * The rules of "Updating a Message Type" in Protobuf's language guide, for one reader and one writer. The messages of
+ * the two files are matched by name. The types of fields are compared by structure, including imported types.
+ */
+final class ProtobufCompatibility {
+    private static final int PROBLEMS_MAX = 100;
+    private static final int PAIR_COST = 500;
+    private static final int FIELD_COST = 50;
+    private static final List<Set<Type>> INTERCHANGEABLE = List.of(
+            Set.of(Type.INT32, Type.UINT32, Type.INT64, Type.UINT64, Type.BOOL),
+            Set.of(Type.INT32, Type.UINT32, Type.INT64, Type.UINT64, Type.ENUM),
+            Set.of(Type.SINT32, Type.SINT64),
+            Set.of(Type.FIXED32, Type.SFIXED32),
+            Set.of(Type.FIXED64, Type.SFIXED64),
+            Set.of(Type.STRING, Type.BYTES));
+
+    private record Pair(Descriptor reader, Descriptor writer) {}
+
+    private final List<String> problems = new ArrayList<>();
+    private final Set<Pair> seen = new HashSet<>();
+    private final Queue<Pair> pending = new ArrayDeque<>();
+    private final Budget budget;
+
+    ProtobufCompatibility(Budget budget) {
+        this.budget = budget;
+    }
+
+    List<String> problems(FileDescriptor reader, Symbols readerSymbols, FileDescriptor writer) {
+        if (!reader.getPackage().equals(writer.getPackage())) {
+            return List.of("package: the reader has \"%s\", but the writer has \"%s\" (PACKAGE_CHANGED)"
+                    .formatted(reader.getPackage(), writer.getPackage()));
+        }
+        for (GenericDescriptor declaration : Symbols.declarations(writer)) {
+            budget.spend(FIELD_COST);
+            if (declaration instanceof Descriptor written && !written.getOptions().getMapEntry()) {
+                if (readerSymbols.find("", written.getFullName()) instanceof Descriptor read) {
+                    enqueue(new Pair(read, written));
+                } else {
+                    report(written, "MESSAGE_REMOVED", "the reader does not have this message");
+                }
+            }
+        }
+        for (Pair pair = pending.poll(); pair != null; pair = pending.poll()) {
+            compareMessages(pair.reader(), pair.writer());
+        }
+        return problems;
+    }
+
+    private void enqueue(Pair pair) {
+        if (seen.add(pair)) {
+            budget.spend(PAIR_COST);
+            pending.add(pair);
+        }
+    }
+
+    private void compareMessages(Descriptor reader, Descriptor writer) {
+        Map<OneofDescriptor, FieldDescriptor> firstMembers = new HashMap<>();
+        for (FieldDescriptor read : reader.getFields()) {
+            budget.spend(FIELD_COST);
+            FieldDescriptor written = writer.findFieldByNumber(read.getNumber());
+            if (read.isRequired() && (written == null || !written.isRequired())) {
+                report(read, "REQUIRED_FIELD_ADDED", "the reader requires this field, but the writer can omit it");
+            }
+            if (written != null) {
+                compareFields(read, written);
+                OneofDescriptor oneof = read.getRealContainingOneof();
+                FieldDescriptor other = oneof == null ? null : firstMembers.putIfAbsent(oneof, written);
+                if (other != null && !exclusive(written, other)) {
+                    report(read, "FIELD_MOVED_TO_ONEOF",
+                            "the reader has it in a oneof with " + other.getName() + ", but the writer can set both");
+                }
+            }
+        }
+        for (FieldDescriptor written : writer.getFields()) {
+            budget.spend(FIELD_COST);
+            FieldDescriptor read = reader.findFieldByName(written.getName());
+            if (read != null && read.getNumber() != written.getNumber() && !reserves(reader, written) && !reserves(writer, read)) {
+                report(read, "FIELD_NUMBER_CHANGED",
+                        "the reader has the number " + read.getNumber() + ", but the writer has " + written.getNumber());
+            } else if (written.getRealContainingOneof() != null && reader.findFieldByNumber(written.getNumber()) == null) {
+                report(written, "ONEOF_FIELD_REMOVED", "the reader cannot distinguish this field from an unset oneof");
+            }
+        }
+    }
+
+    private boolean reserves(Descriptor type, FieldDescriptor field) {
+        budget.spend(type.toProto().getReservedRangeCount());
+        return type.isReservedNumber(field.getNumber());
+    }
+
+    private static boolean exclusive(FieldDescriptor a, FieldDescriptor b) {
+        return a.getContainingOneof() != null && a.getContainingOneof().equals(b.getContainingOneof());
+    }
+
+    private void compareFields(FieldDescriptor read, FieldDescriptor written) {
+        Type to = read.getType();
+        Type from = written.getType();
+        if (from == Type.MESSAGE && to == Type.MESSAGE) {
+            enqueue(new Pair(read.getMessageType(), written.getMessageType()));
+        } else if (from != to
+                && !(from == Type.MESSAGE && to == Type.BYTES)
+                && INTERCHANGEABLE.stream().noneMatch(group -> group.contains(from) && group.contains(to))) {
+            report(read, "FIELD_TYPE_CHANGED",
+                    "the writer's " + ProtoPrinter.typeName(written) + " cannot be read as " + ProtoPrinter.typeName(read));
+        } else if (written.isPackable() && !read.isRepeated()) {
+            report(read, "FIELD_CARDINALITY_CHANGED", "the writer's repeated numbers cannot be read as one number");
+        }
+    }
+
+    private void report(GenericDescriptor declaration, String rule, String problem) {
+        if (problems.size() < PROBLEMS_MAX) {
+            problems.add(declaration.getFullName() + ": " + problem + " (" + rule + ")");
+        }
+    }
+}
