@@ -1,4 +1,6 @@
 package io.millrace.api;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
+import io.millrace.api.schema.SchemaApi;
 
 import io.millrace.api.admin.AdminApi;
 import io.millrace.api.admin.ClusterAdminApi;
@@ -91,6 +93,7 @@ public record Apis(
         ClusterApi cluster,
         InspectionApi inspection,
         RouteApi routes,
+        SchemaApi schemas,
         SecurityApi security,
         Authenticator authenticator,
         AccessControl access,
@@ -125,6 +128,7 @@ public record Apis(
             SchedulerClient schedulers,
             GroupCoordinatorClient groups,
             TransactionCoordinatorClient transactions,
+            SchemaCoordinatorClient schemas,
             InspectionService inspection,
             IntPredicate alive,
             IntPredicate suspected,
@@ -233,6 +237,7 @@ public record Apis(
         SecurityApi security = new SecurityApi(
                 access,
                 () -> backend.topics().metadata().security(),
+() -> backend.topics().metadata().featureLevel(),
                 backend.controllerClient(),
                 timeouts,
                 settings.security(),
@@ -290,6 +295,7 @@ public record Apis(
                                 backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
                         timeouts,
                         executor),
+                new SchemaApi(access, backend.schemas(), timeouts),
                 security,
                 backend.authenticator(),
                 access,

@@ -86,6 +86,7 @@ final class ApiWiring {
                 coordinators.schedulers,
                 coordinators.groups,
                 coordinators.transactions,
+                coordinators.schemas,
                 node.inspection,
                 node.liveness::isAlive,
                 node::isSuspected,
@@ -161,6 +162,7 @@ final class ApiWiring {
     private void registerCapacities() {
         CapacityRegistry registry = resources.metrics.capacities();
         registry.register(apis.fetch()::filterBacklog);
+        registry.register(apis.schemas()::backlog);
         Stream<Capacity> ofApis = Stream.of(
                 apis.responseMemory().capacity(),
                 apis.fetch().capacity(),

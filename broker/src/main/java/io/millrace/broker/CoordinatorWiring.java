@@ -1,4 +1,6 @@
 package io.millrace.broker;
+import io.millrace.coordinator.schema.SchemaCoordinator;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
@@ -42,7 +44,7 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * The wiring of the module {@code coordinator}: the five types of coordinator, and their clients.
+ * The wiring of the module {@code coordinator}: the six types of coordinator, and their clients.
  *
  * <p>Thread-safe after the {@link BrokerGuardian} actor has created it.
  */
@@ -51,10 +53,12 @@ final class CoordinatorWiring {
     private static final int GROUP_MEMBERS_MAX = 1_000;
     private static final long GROUP_BYTES_MAX =
             Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
+    private static final long SCHEMA_BYTES_MAX = Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
 
     final GroupCoordinatorClient groups;
     final TransactionCoordinatorClient transactions;
     final SchedulerClient schedulers;
+    final SchemaCoordinatorClient schemas;
     final PartitionReader reader;
     final RouteCoordinator routes;
     final BackgroundWorkMonitoring backgroundWork;
@@ -95,9 +99,10 @@ final class CoordinatorWiring {
                 Math.toIntExact(settings.transactions().maxTimeout().toMillis()));
         this.schedulers = new SchedulerClient(metadata, node.gateway, node.controllerClient, payloads);
 
+        this.schemas = new SchemaCoordinatorClient(metadata, node.metadataReader::read, node.gateway, node.controllerClient);
         this.routes = newRouteCoordinator();
         List<CoordinatorType<?, ?, ?>> types = List.of(
-                newGroupCoordinator(), newTransactionCoordinator(), newShareCoordinator(), newScheduler(), routes);
+                newGroupCoordinator(), newTransactionCoordinator(), newShareCoordinator(), newScheduler(), routes, newSchemaCoordinator());
         this.manager = context.spawn(
                 CoordinatorManager.create(node.leaderDirectory, types, runtimeSettings()), "coordinators");
         startOrphanCheck(context);
@@ -195,6 +200,12 @@ final class CoordinatorWiring {
         coordinator.connect(new RouteWorker(
                 reader, producer, deadLetters, access, error -> error.describe().message()));
         resources.metrics.registerRoutes(coordinator);
+        return coordinator;
+    }
+
+    private SchemaCoordinator newSchemaCoordinator() {
+        SchemaCoordinator coordinator = new SchemaCoordinator(SCHEMA_BYTES_MAX);
+        resources.metrics.registerSchemas(coordinator);
         return coordinator;
     }
 

@@ -1,4 +1,5 @@
 package io.millrace.broker;
+import io.millrace.node.cluster.controller.MetadataReader;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -101,6 +102,7 @@ final class NodeWiring {
     final InspectionService inspection;
     final Quotas quotas;
     final ProducerIdManager producerIds;
+    final MetadataReader metadataReader;
     final ActorRef<ControllerCommand> controller;
     final ControllerClient controllerClient;
 
@@ -149,6 +151,7 @@ final class NodeWiring {
         this.quotas = createQuotas();
 
         this.producerIds = new ProducerIdManager(system, replicas.metadataReplica(), metadata, settings.brokerId());
+        this.metadataReader = new MetadataReader(system, replicas.metadataReplica(), metadata);
         this.controller = context.spawn(controllerProxy.behavior(), "controller-proxy");
         this.controllerClient = new ControllerClient(
                 system, controller, () -> metadata.current().appliedIndex());

@@ -16,6 +16,9 @@ public final class TopicName {
     /** The internal topic that stores routes and their progress. */
     public static final String ROUTES = "__routes";
 
+    /** The internal topic of the schema registry. */
+    public static final String SCHEMAS = "__schemas";
+
     /** The internal topic that stores consumer group state. */
     public static final String GROUPS = "__groups";
 
@@ -33,7 +36,7 @@ public final class TopicName {
 
     /** The internal topics that brokers create on demand. */
     public static final Set<String> COORDINATOR_TOPICS =
-            Set.of(GROUPS, TRANSACTIONS, SHARES, SCHEDULER, SCHEDULER_PAYLOADS, ROUTES);
+            Set.of(GROUPS, TRANSACTIONS, SHARES, SCHEDULER, SCHEDULER_PAYLOADS, ROUTES, SCHEMAS);
 
     /** The suffix that turns a topic's name into the name of its dead-letter topic. */
     public static final String DEAD_LETTER_SUFFIX = ".dlq";

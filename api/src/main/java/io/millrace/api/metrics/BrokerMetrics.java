@@ -1,4 +1,5 @@
 package io.millrace.api.metrics;
+import io.millrace.coordinator.schema.SchemaCoordinator;
 
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -96,6 +97,15 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public void registerRoutes(RouteCoordinator routes) {
         RouteMeters.register(registry, routes);
+    }
+
+    public void registerSchemas(SchemaCoordinator schemas) {
+        Gauge.builder("millrace.schemas", () -> schemas.size().schemas())
+                .description("Schemas in the registry, including soft-deleted ones. 0 except on their coordinator.")
+                .register(registry);
+        Gauge.builder("millrace.schema.subjects", () -> schemas.size().subjects())
+                .description("Subjects in the registry, including soft-deleted ones. 0 except on their coordinator.")
+                .register(registry);
     }
 
     /** Returns the registry whose capacities get gauges and the health problem CAPACITY_LOW. */

@@ -1,4 +1,7 @@
 package io.millrace.api.security;
+import java.util.function.IntSupplier;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
@@ -78,6 +81,7 @@ public final class SecurityApi {
 
     private final AccessControl access;
     private final Supplier<SecurityMetadata> metadata;
+    private final IntSupplier featureLevel;
     private final ControllerClient controller;
     private final RequestTimeouts timeouts;
     private final SecuritySettings settings;
@@ -88,12 +92,14 @@ public final class SecurityApi {
     public SecurityApi(
             AccessControl access,
             Supplier<SecurityMetadata> metadata,
-            ControllerClient controller,
+            IntSupplier featureLevel,
+ ControllerClient controller,
             RequestTimeouts timeouts,
             SecuritySettings settings,
             Function<CertificateId, Optional<Integer>> liveBrokerUsing) {
         this.access = access;
         this.metadata = metadata;
+        this.featureLevel = featureLevel;
         this.controller = controller;
         this.timeouts = timeouts;
         this.settings = settings;
@@ -373,7 +379,16 @@ public final class SecurityApi {
                 context,
                 action,
                 Map.of("acls", rules),
-                () -> submit(change.apply(SecurityConversions.acls(bindings)), "", context));
+                () -> submit(change.apply(supported(SecurityConversions.acls(bindings))), "", context));
+    }
+
+    /** An older broker cannot decode a rule for a subject, not even in a request to its controller. */
+    private List<Acl> supported(List<Acl> rules) {
+        if (featureLevel.getAsInt() < FeatureRange.SCHEMAS
+                && rules.stream().anyMatch(rule -> rule.resourceType() == Resource.Type.SUBJECT)) {
+            throw new ApiError.InvalidRequest("acls", SchemaCoordinatorClient.UPGRADE_NEEDED).asException();
+        }
+        return rules;
     }
 
     /** Authorizes, performs and audits a change to users, ACL rules or revocations. */

@@ -42,7 +42,7 @@ import picocli.CommandLine.Option;
 public final class AclCommands extends CommandGroup {
     private static final String OPERATIONS =
             "read, write, create, delete, alter, describe, describe_configs, alter_configs or idempotent_write";
-    private static final String RESOURCE_OPTIONS = "--topic, --group, --transactional-id or --cluster";
+    private static final String RESOURCE_OPTIONS = "--topic, --group, --transactional-id, --subject or --cluster";
 
     public static CommandLine commandLine(Console console) {
         return new CommandLine(new AclCommands())
@@ -65,10 +65,10 @@ public final class AclCommands extends CommandGroup {
         @Option(names = "--operation", paramLabel = "OPERATION", split = ",", description = "all, " + OPERATIONS + ".")
         private List<Operation> operations = new ArrayList<>();
 
-        @Option(names = "--producer", description = "Short for write on the topics and transactional ids.")
+        @Option(names = "--producer", description = "Short for write on the topics, subjects and transactional ids.")
         private boolean producer;
 
-        @Option(names = "--consumer", description = "Short for read on the topics and groups.")
+        @Option(names = "--consumer", description = "Short for read on the topics, subjects and groups.")
         private boolean consumer;
 
         @Mixin
@@ -125,15 +125,16 @@ public final class AclCommands extends CommandGroup {
         /** Unlike kafka-acls, it omits CREATE, which no producer needs, and DESCRIBE, which is implied. */
         private Set<Operation> shortcutOperations(Resource.Type type) {
             Set<Operation> needed = EnumSet.noneOf(Operation.class);
-            if (producer && (type == Resource.Type.TOPIC || type == Resource.Type.TRANSACTIONAL_ID)) {
+            boolean shared = type == Resource.Type.TOPIC || type == Resource.Type.SUBJECT;
+            if (producer && (shared || type == Resource.Type.TRANSACTIONAL_ID)) {
                 needed.add(Operation.WRITE);
             }
-            if (consumer && (type == Resource.Type.TOPIC || type == Resource.Type.GROUP)) {
+            if (consumer && (shared || type == Resource.Type.GROUP)) {
                 needed.add(Operation.READ);
             }
             if (needed.isEmpty()) {
-                throw usageError("--producer applies only to --topic and --transactional-id, and --consumer only to"
-                        + " --topic and --group");
+                throw usageError("--producer applies only to --topic, --subject and --transactional-id, and --consumer"
+ + " only to --topic, --subject and --group");
             }
             return needed;
         }

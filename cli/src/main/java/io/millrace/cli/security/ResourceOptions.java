@@ -16,6 +16,9 @@ final class ResourceOptions {
     @Option(names = "--transactional-id", paramLabel = "NAME", description = "A transactional id.")
     private List<String> transactionalIds = new ArrayList<>();
 
+    @Option(names = "--subject", paramLabel = "NAME", description = "A subject of the schema registry.")
+    private List<String> subjects = new ArrayList<>();
+
     @Option(names = "--cluster", description = "The cluster, which includes the internal topics.")
     private boolean cluster;
 
@@ -24,6 +27,7 @@ final class ResourceOptions {
         topics.forEach(name -> resources.add(new Resource(Resource.Type.TOPIC, name)));
         groups.forEach(name -> resources.add(Resource.group(name)));
         transactionalIds.forEach(name -> resources.add(new Resource(Resource.Type.TRANSACTIONAL_ID, name)));
+        subjects.forEach(name -> resources.add(Resource.subject(name)));
         if (cluster) {
             resources.add(Resource.CLUSTER);
         }

@@ -210,6 +210,8 @@ public enum ErrorCode {
      * {@code problem}, which names the object.
      */
     REMOTE_OBJECT_DAMAGED(Effect.REFUSED),
+    /** The schema registry has refused the request. Metadata: {@code code}, as in Confluent's Schema Registry. */
+    SCHEMA_ERROR(Effect.REFUSED),
 
     /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
     CONNECTION_FAILED(Effect.NOT_APPLIED),

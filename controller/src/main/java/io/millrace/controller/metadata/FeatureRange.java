@@ -13,6 +13,9 @@ public record FeatureRange(int min, int max) {
     /** The level that adds tiered storage (decision 069). */
     public static final int TIERED_STORAGE = 2;
 
+    /** The level that adds the schema registry (decision 070). */
+    public static final int SCHEMAS = 2;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, TIERED_STORAGE);
 

@@ -1,4 +1,7 @@
 package io.millrace.controller.quorum;
+import java.util.HashMap;
+import java.util.Map;
+import io.millrace.partition.raft.message.ReadOutcome;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -89,6 +92,9 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     /** Reports that messages to or from a broker may have been lost. Local only. */
     public record MessagesLost(int brokerId) implements ReplicaMessage {}
 
+    /** A local request for the index that a linearizable read must wait for. The response may be lost. */
+    public record ReadIndex(ActorRef<ReadOutcome> replyTo) implements ReplicaMessage {}
+
     private enum CheckMembers implements ReplicaMessage {
         INSTANCE
     }
@@ -115,6 +121,11 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
 
     private final long logBytesMax;
     private final MetadataStateMachine state;
+
+    /** The reads in progress. Raft limits their number and their duration. */
+    private final Map<Long, ActorRef<ReadOutcome>> reads = new HashMap<>();
+
+    private long lastReadId;
 
     /** Whether to stop, and so be restarted, when the Raft member terminates. */
     private boolean restartsOnTermination;
@@ -199,6 +210,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(Propose.class, this::onPropose)
                 .onMessage(ForwardedProposal.class, this::onForwardedProposal)
                 .onMessage(MessagesLost.class, this::onMessagesLost)
+                .onMessage(ReadIndex.class, this::onReadIndex)
                 .onMessageEquals(CheckMembers.INSTANCE, this::onCheckMembers)
                 .onMessage(PartitionCommand.TransferLeadership.class, this::onTransferLeadership)
                 .onMessage(LeadershipTransfer.Internal.class, this::onTransferEvent)
@@ -281,6 +293,14 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         forwardedProposals.clear();
     }
 
+    private Behavior<ReplicaMessage> onReadIndex(ReadIndex read) {
+        if (log != null) {
+            reads.put(++lastReadId, read.replyTo());
+            raft.tell(new RaftCommand.ReadIndex(lastReadId));
+        }
+        return this;
+    }
+
     private Behavior<ReplicaMessage> onCheckMembers() {
         updateMembers();
         return this;
@@ -333,6 +353,8 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         } else if (event instanceof RaftEvent.CorruptionDetected detected) {
             corruption = detected.problem();
             getContext().getLog().error("The local metadata log is corrupted: {}", corruption);
+        } else if (event instanceof RaftEvent.ReadIndexResult read) {
+            Optional.ofNullable(reads.remove(read.readId())).ifPresent(replyTo -> replyTo.tell(read.outcome()));
         } else if (event instanceof RaftEvent.Quarantined) {
             restartsOnTermination = true;
         } else if (event instanceof RaftEvent.Failed failed) {
@@ -343,8 +365,8 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 || event instanceof RaftEvent.MembersInSync
                 || event instanceof RaftEvent.InSyncSetChanged
                 || event instanceof RaftEvent.MembershipCommitted
-                || event instanceof RaftEvent.ReadIndexResult)) {
-            // The events listed above concern uncommitted entries or reads, which this replica does not use.
+                )) {
+            // The events listed above concern uncommitted entries or members, which this replica does not use.
             throw new IllegalStateException("Unhandled Raft event: " + event);
         }
         return this;

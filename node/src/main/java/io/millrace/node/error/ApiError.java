@@ -1,4 +1,5 @@
 package io.millrace.node.error;
+import io.millrace.partition.net.ClientText;
 
 import static io.millrace.partition.net.ClientText.escape;
 
@@ -951,6 +952,23 @@ public sealed interface ApiError {
             String message = "route " + quote(route) + " exists with other topics or another filter; delete it first";
             return error(Code.ALREADY_EXISTS, ErrorReason.ROUTE_ALREADY_EXISTS, message)
                     .with("route", route);
+        }
+    }
+
+    /** @param code see {@link SchemaErrorCode} */
+    @SerialName("schema-error")
+    record SchemaError(int code, String problem) implements ApiError {
+        private static final int PROBLEM_LENGTH_MAX = 1_500;
+
+        @Override
+        public ErrorDescription describe() {
+            Code status = switch (code) {
+                case 409, 42205, 42206 -> Code.FAILED_PRECONDITION;
+                case 50001 -> Code.DATA_LOSS;
+                default -> code / 100 == 404 ? Code.NOT_FOUND : Code.INVALID_ARGUMENT;
+            };
+            return error(status, ErrorReason.SCHEMA_ERROR, ClientText.escape(problem, PROBLEM_LENGTH_MAX))
+                    .with("code", code);
         }
     }
 

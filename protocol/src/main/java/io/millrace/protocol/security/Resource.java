@@ -19,7 +19,9 @@ public record Resource(Type type, String name) {
         /** Stored for Kafka's tools. No request has such a resource. */
         DELEGATION_TOKEN,
         /** Stored for Kafka's tools. No request has such a resource. */
-        USER
+        USER,
+        /** A subject of the schema registry. Kafka has no such type. */
+        SUBJECT
     }
 
     /** Returns the resource that protects a topic. For internal topics, which all users share, it is the cluster. */
@@ -33,5 +35,9 @@ public record Resource(Type type, String name) {
 
     public static Resource transactionalId(String name) {
         return new Resource(Type.TRANSACTIONAL_ID, name);
+    }
+
+    public static Resource subject(String name) {
+        return new Resource(Type.SUBJECT, name);
     }
 }

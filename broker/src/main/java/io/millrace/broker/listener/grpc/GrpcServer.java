@@ -1,4 +1,6 @@
 package io.millrace.broker.listener.grpc;
+import io.millrace.protocol.v1.SchemaServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.SchemaService;
 
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
@@ -97,6 +99,7 @@ public final class GrpcServer implements ClientProtocol {
                         AdminService.name,
                         SchedulerService.name,
                         RouteService.name,
+                        SchemaService.name,
                         BackupService.name,
                         QueueService.name,
                         TraceService.name,
@@ -145,6 +148,9 @@ public final class GrpcServer implements ClientProtocol {
         methods.addAll(methodsOf(
                 TraceService.description,
                 TraceServicePowerApiHandlerFactory.create(new TraceGrpcService(apis.traces()), errors, system)));
+        methods.addAll(methodsOf(
+                SchemaService.description,
+                SchemaServicePowerApiHandlerFactory.create(new SchemaGrpcService(apis.schemas()), errors, system)));
         methods.addAll(health.methods(errors, system));
         methods.addAll(ReflectionGrpcService.methods(
                 List.of(
@@ -153,6 +159,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(AdminService.description),
                         descriptorOf(SchedulerService.description),
                         descriptorOf(RouteService.description),
+                        descriptorOf(SchemaService.description),
                         descriptorOf(BackupService.description),
                         descriptorOf(QueueService.description),
                         descriptorOf(TraceService.description),

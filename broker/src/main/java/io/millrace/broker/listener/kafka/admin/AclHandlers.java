@@ -85,7 +85,7 @@ final class AclHandlers {
                         .setErrorCode(filter.error().code())
                         .setErrorMessage(filter.error().message())
                         .setResources(DescribeAclsResponse.aclsResources(listed.getAclsList().stream()
-                                .map(rule -> toKafka(AclConversions.fromProto(rule)))
+                                .map(AclConversions::fromProto).filter(AclHandlers::existsInKafka).map(AclHandlers::toKafka)
                                 .filter(rule -> matches(filter, rule))
                                 .toList())));
     }
@@ -128,7 +128,7 @@ final class AclHandlers {
         List<Parsed<AclBindingFilter>> filters =
                 data.filters().stream().map(one -> Parsed.of(() -> filter(one))).toList();
         return security.deleteMatchingAcls(
-                        rule -> matching(filters, toKafka(rule)).findAny().isPresent(), request.context())
+                        rule -> existsInKafka(rule) && matching(filters, toKafka(rule)).findAny().isPresent(), request.context())
                 .thenApply(deleted -> {
                     List<DeleteAclsFilterResult> results = filters.stream()
                             .map(filter -> new DeleteAclsFilterResult()
@@ -198,6 +198,11 @@ final class AclHandlers {
             throw new IllegalArgumentException(
                     "the " + what + " " + value + " is not supported; use one of " + EnumSet.allOf(target), e);
         }
+    }
+
+    /** Kafka's clients reject an unknown resource type, and must not delete rules that they cannot list. */
+    private static boolean existsInKafka(Acl rule) {
+        return rule.resourceType() != Resource.Type.SUBJECT;
     }
 
     private static AclBinding toKafka(Acl rule) {

@@ -18,7 +18,7 @@ public final class KafkaErrors {
             return switch (Resource.Type.valueOf(denied.resourceType())) {
                 case TOPIC -> Errors.TOPIC_AUTHORIZATION_FAILED;
                 case GROUP -> Errors.GROUP_AUTHORIZATION_FAILED;
-                case CLUSTER, DELEGATION_TOKEN, USER -> Errors.CLUSTER_AUTHORIZATION_FAILED;
+                case CLUSTER, DELEGATION_TOKEN, USER, SUBJECT -> Errors.CLUSTER_AUTHORIZATION_FAILED;
                 case TRANSACTIONAL_ID -> Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
             };
         }
@@ -71,7 +71,7 @@ public final class KafkaErrors {
             case UNSTABLE_OFFSETS -> Errors.UNSTABLE_OFFSET_COMMIT;
             case UNKNOWN_SCHEDULED_MESSAGE, TOO_MANY_SCHEDULED_MESSAGES -> Errors.INVALID_REQUEST;
             case GROUP_FULL, TOO_MANY_GROUPS -> Errors.GROUP_MAX_SIZE_REACHED;
-            case UNKNOWN_ROUTE, ROUTE_ALREADY_EXISTS -> Errors.INVALID_REQUEST;
+            case UNKNOWN_ROUTE, ROUTE_ALREADY_EXISTS, SCHEMA_ERROR -> Errors.INVALID_REQUEST;
             case UNKNOWN_USER -> Errors.RESOURCE_NOT_FOUND;
             case USER_ALREADY_EXISTS -> Errors.DUPLICATE_RESOURCE;
             case LAST_SUPER_USER, POLICY_VIOLATION -> Errors.POLICY_VIOLATION;

@@ -1,0 +1,302 @@
+package io.millrace.api.schema;
+import io.millrace.schema.protobuf.ProtobufSchema;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.protocol.v1.ListSubjectVersionsRequest;
+import java.util.List;
+import io.millrace.api.request.RequestContext;
+import java.util.function.Supplier;
+import io.millrace.protocol.v1.GetSubjectVersionRequest;
+import io.millrace.protocol.v1.GetSchemaConfigRequest;
+import io.millrace.protocol.v1.SchemaConfigResponse;
+import io.millrace.api.request.AccessControl;
+import java.util.Map;
+import io.millrace.protocol.v1.GetSchemaResponse;
+import java.util.concurrent.CompletionStage;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.partition.dispatch.FairExecutor;
+import io.millrace.protocol.v1.CheckSchemaResponse;
+import io.millrace.node.capacity.CapacityUsage;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import io.millrace.coordinator.format.SchemaCommand;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.v1.LookUpSchemaRequest;
+import io.millrace.protocol.v1.DeleteSubjectRequest;
+import io.millrace.protocol.v1.DeleteSubjectResponse;
+import java.util.function.Predicate;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
+import io.millrace.protocol.v1.ListSubjectVersionsResponse;
+import java.util.TreeMap;
+import io.millrace.protocol.v1.CheckSchemaRequest;
+import io.millrace.node.capacity.WorkBacklog;
+import io.millrace.protocol.v1.AlterSchemaConfigRequest;
+import io.millrace.coordinator.format.SchemaReply;
+import java.util.concurrent.CompletableFuture;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.protocol.v1.GetSchemaRequest;
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.protocol.v1.SchemaConfig;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.v1.SubjectVersion;
+import io.millrace.schema.Schemas;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.security.Operation;
+
+/**
+ * The operations of {@code schemas.proto}. They throw, or fail with, an {@code ApiException}. Schemas are parsed on
+ * separate threads, which end when they are idle. Thread-safe.
+ */
+public final class SchemaApi {
+    private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors() / 2);
+    private static final long BACKLOG_BYTES_MAX = 32 << 20;
+    private static final int TASK_BYTES = 1 << 10;
+    private static final ApiError BUSY = new ApiError.Overloaded("too many schemas are being checked", BACKLOG_BYTES_MAX);
+
+    private final AccessControl access;
+    private final SchemaCoordinatorClient coordinator;
+    private final RequestTimeouts timeouts;
+    private final Executor threads = new FairExecutor("schema-check", THREADS);
+    private final WorkBacklog backlog = new WorkBacklog("schema_check_bytes", BACKLOG_BYTES_MAX);
+
+    public SchemaApi(AccessControl access, SchemaCoordinatorClient coordinator, RequestTimeouts timeouts) {
+        this.access = access;
+        this.coordinator = coordinator;
+        this.timeouts = timeouts;
+    }
+
+    public CapacityUsage backlog() {
+        return backlog.usage();
+    }
+
+    public CompletionStage<SubjectVersion> registerSchema(RegisterSchemaRequest request, RequestContext caller) {
+        Resource subject = require(caller, Operation.WRITE, request.getSubject());
+        if (request.getId() < 0 || request.getVersion() < 0) {
+            throw new ApiError.InvalidRequest(request.getId() < 0 ? "id" : "version", "must not be negative").asException();
+        } else if (request.getId() > 0) {
+            access.require(caller, Operation.ALTER, Resource.CLUSTER); // all subjects share the ids
+        }
+        // The audit line is written at the end, and then has the assigned numbers.
+        Map<String, Integer> details = new TreeMap<>(Map.of("id", request.getId(), "version", request.getVersion()));
+        return access.audited(caller, subject, "register-schema", details, () -> new Call(caller).register(request).thenApply(version -> {
+            details.putAll(Map.of("id", version.getId(), "version", version.getVersion()));
+            return version;
+        }));
+    }
+
+    public CompletionStage<SubjectVersion> lookUpSchema(LookUpSchemaRequest request, RequestContext caller) {
+        requireRead(caller, request.getSubject());
+        Call call = new Call(caller);
+        return call.parse(request.getSubject(), request.getSchema(), 0, config -> request.getNormalize() || config.getNormalize(),
+                        check -> call.send(command().setLookUp(request.toBuilder().setSchema(check.canonical()))))
+                .thenApply(SchemaReply::getVersion);
+    }
+
+    public CompletionStage<CheckSchemaResponse> checkSchema(CheckSchemaRequest request, RequestContext caller) {
+        requireRead(caller, request.getSubject());
+        SchemaRequests.checkVersion(request.getVersion());
+        Call call = new Call(caller);
+        return call.parse(request.getSubject(), request.getSchema(), request.getVersion(), config -> false, call::compare)
+                .thenApply(problems -> CheckSchemaResponse.newBuilder().addAllProblems(problems).build());
+    }
+
+    public CompletionStage<GetSchemaResponse> getSchema(GetSchemaRequest request, RequestContext caller) {
+        return new Call(caller).read(request.getId()).thenApply(schema -> GetSchemaResponse.newBuilder().setSchema(schema).build());
+    }
+
+    /** Returns a Protobuf schema as a descriptor in base64, and any other as its text. */
+    public CompletionStage<String> serializedText(int id, RequestContext caller) {
+        Call call = new Call(caller);
+        return call.read(id).thenCompose(schema -> schema.getDefinition().getType() == SchemaDefinition.Type.PROTOBUF
+                ? call.compute(schema.getSerializedSize(), () -> ((ProtobufSchema) Schemas.parse(schema)).toBase64Descriptor())
+                : CompletableFuture.completedFuture(schema.getDefinition().getText()));
+    }
+
+    public CompletionStage<SubjectVersion> getSubjectVersion(GetSubjectVersionRequest request, RequestContext caller) {
+        requireRead(caller, request.getSubject());
+        SchemaRequests.checkVersion(request.getVersion());
+        return new Call(caller).send(command().setGetVersion(request)).thenApply(SchemaReply::getVersion);
+    }
+
+    /** An unknown subject or id gives an empty list. */
+    public CompletionStage<ListSubjectVersionsResponse> listSubjectVersions(ListSubjectVersionsRequest request, RequestContext caller) {
+        if (!request.getSubject().isEmpty()) {
+            requireRead(caller, request.getSubject());
+        }
+        return new Call(caller).list(request);
+    }
+
+    public CompletionStage<DeleteSubjectResponse> deleteSubject(DeleteSubjectRequest request, RequestContext caller) {
+        Resource subject = require(caller, Operation.DELETE, request.getSubject());
+        Map<String, ?> details = Map.of("version", request.getVersion(), "permanent", request.getPermanent());
+        return access.audited(caller, subject, "delete-subject", details, () -> {
+            SchemaRequests.checkVersion(request.getVersion());
+            return new Call(caller).send(command().setDelete(request)).thenApply(SchemaReply::getDeleted);
+        });
+    }
+
+    public CompletionStage<SchemaConfigResponse> getSchemaConfig(GetSchemaConfigRequest request, RequestContext caller) {
+        Resource scope = SchemaRequests.scope(request.getSubject());
+        if (!access.allows(caller, Operation.DESCRIBE, scope)) {
+            access.require(caller, Operation.DESCRIBE_CONFIGS, scope);
+        }
+        SchemaRequests.checkScope(request.getSubject());
+        return new Call(caller).send(command().setGetConfig(request)).thenApply(SchemaReply::getConfig);
+    }
+
+    public CompletionStage<SchemaConfigResponse> alterSchemaConfig(AlterSchemaConfigRequest request, RequestContext caller) {
+        Resource scope = SchemaRequests.scope(request.getSubject());
+        Map<String, Object> details = new TreeMap<>(Map.of("resetCompatibility", request.getResetCompatibility(), "resetMode", request.getResetMode()));
+        request.getConfig().getAllFields().forEach((field, value) -> details.put(field.getName(), value.toString()));
+        return access.change(caller, Operation.ALTER_CONFIGS, scope, "alter-schema-config", details, () -> {
+            SchemaRequests.checkScope(request.getSubject());
+            SchemaRequests.checkConfig(request.getConfig());
+            return new Call(caller).send(command().setAlterConfig(request)).thenApply(SchemaReply::getConfig);
+        });
+    }
+
+    private boolean mayRead(RequestContext caller, String subject) {
+        return access.allows(caller, Operation.DESCRIBE, Resource.subject(subject))
+                ;
+    }
+
+    private void requireRead(RequestContext caller, String subject) {
+        require(caller, Operation.DESCRIBE, subject);
+    }
+
+    private Resource require(RequestContext caller, Operation operation, String subject) {
+        access.require(caller, operation, Resource.subject(subject));
+        SchemaRequests.checkSubject(subject);
+        return Resource.subject(subject);
+    }
+
+    private static SchemaCommand.Builder command() {
+        return SchemaCommand.newBuilder();
+    }
+
+    /** The steps of one request, which share its deadline and its tenant. */
+    private final class Call {
+        private final Tenant tenant = Tenant.current();
+        private final RequestContext caller;
+        private final long deadlineMillis;
+
+        Call(RequestContext caller) {
+            caller.session().checkValid();
+            this.caller = caller;
+            this.deadlineMillis = coordinator.nowMillis() + timeouts.timeoutMillis(caller);
+        }
+
+        CompletionStage<SchemaReply> send(SchemaCommand.Builder command) {
+            return coordinator.send(command.build(), access.owner(caller), deadlineMillis);
+        }
+
+        <T> CompletionStage<T> hold(long bytes, Supplier<CompletionStage<T>> work) {
+            return tenant.call(() -> backlog.track(TASK_BYTES + bytes, BUSY, work));
+        }
+
+        <T> CompletionStage<T> compute(long bytes, Supplier<T> task) {
+            return hold(bytes, () -> CompletableFuture.supplyAsync(() -> {
+                if (coordinator.nowMillis() >= deadlineMillis) {
+                    throw new ApiError.RequestTimedOut().asException();
+                }
+                return task.get();
+            }, threads));
+        }
+
+        /** Reads the subject and the references, and parses a schema. It is charged until the next step has ended. */
+        <T> CompletionStage<T> parse(String subject, SchemaDefinition schema, int version, Predicate<SchemaConfig> normalize,
+                Function<CompatibilityCheck, CompletionStage<T>> next) {
+            SchemaRequests.checkDefinition(schema);
+            schema.getReferencesList().forEach(reference -> requireRead(caller, reference.getSubject()));
+            var prepare = CheckSchemaRequest.newBuilder().setSubject(subject).setSchema(schema.toBuilder().clearText()).setVersion(version);
+            return hold(schema.getSerializedSize(), () -> send(command().setPrepare(prepare)).thenCompose(reply -> {
+                SchemaReply.Prepared prepared = reply.getPrepared();
+                prepared.getEntry().getDependencySubjectsList().forEach(used -> requireRead(caller, used));
+                boolean normalized = normalize.test(prepared.getRevision().getConfig());
+                Supplier<CompatibilityCheck> parser = () -> new CompatibilityCheck(prepared, schema.getText(), normalized);
+                return hold(prepared.getSerializedSize(), () -> compute(0, parser).thenCompose(next));
+            }));
+        }
+
+        /** Starts again after a conflict. Each conflict means that another request has succeeded. */
+        CompletionStage<SubjectVersion> register(RegisterSchemaRequest request) {
+            // An import keeps the text that its id had in the other registry.
+            Predicate<SchemaConfig> normalize = config -> request.getNormalize() || (config.getNormalize() && request.getId() == 0);
+            return parse(request.getSubject(), request.getSchema(), 0, normalize, check -> attempt(request, check))
+                    .thenCompose(reply -> reply.getStale() ? register(request) : CompletableFuture.completedFuture(reply.getVersion()));
+        }
+
+        /** The first command claims no comparison. That suffices for an existing version, a first one or an import. */
+        private CompletionStage<SchemaReply> attempt(RegisterSchemaRequest request, CompatibilityCheck check) {
+            var register = SchemaCommand.Register.newBuilder()
+                    .setRequest(request.toBuilder().setSchema(check.canonical()))
+                    .setRevision(check.revision().toBuilder().clearCompared());
+            return send(command().setRegister(register)).thenCompose(reply -> {
+                if (!reply.getStale() || request.getId() > 0) {
+                    return CompletableFuture.completedFuture(reply);
+                }
+                return compare(check).thenCompose(problems -> {
+                    if (!problems.isEmpty()) {
+                        throw SchemaErrorCode.INCOMPATIBLE.exception("The schema is incompatible with an earlier schema"
+                                + " of subject '" + request.getSubject() + "' at level "
+                                + check.revision().getConfig().getCompatibility() + ": " + String.join("; ", problems));
+                    }
+                    return send(command().setRegister(register.setRevision(check.revision())));
+                });
+            });
+        }
+
+        /** Holds only one reply with earlier versions at a time. */
+        CompletionStage<List<String>> compare(CompatibilityCheck check) {
+            List<Integer> ids = check.remainingIds();
+            if (ids.isEmpty()) {
+                return CompletableFuture.completedFuture(check.problems());
+            }
+            return coordinator.resolveSome(ids, deadlineMillis).thenCompose(entries -> {
+                long bytes = entries.stream().mapToLong(SchemaReply.Entry::getSerializedSize).sum();
+                return compute(bytes, () -> {
+                    entries.forEach(check::compareNext);
+                    return check;
+                });
+            }).thenCompose(this::compare);
+        }
+
+        CompletionStage<ResolvedSchema> read(int id) {
+            return coordinator.resolveSome(List.of(id), deadlineMillis).thenCompose(entries -> {
+                SchemaReply.Entry entry = entries.get(0);
+                if (!entry.hasSchema()) {
+                    throw SchemaErrorCode.SCHEMA_NOT_FOUND.exception("Schema " + id + " not found");
+                }
+                return isVisible(id, entry).thenApply(visible -> {
+                    if (!visible) {
+                        throw access.deny(caller, Operation.DESCRIBE, Resource.subject("")).asException();
+                    }
+                    entry.getDependencySubjectsList().forEach(used -> requireRead(caller, used));
+                    return entry.getSchema();
+                });
+            });
+        }
+
+        /** The entry's subjects may be incomplete or stale, so a denial needs a listing. */
+        private CompletionStage<Boolean> isVisible(int id, SchemaReply.Entry entry) {
+            var users = ListSubjectVersionsRequest.newBuilder().setId(id).setIncludeDeleted(true);
+            return entry.getSubjectsList().stream().anyMatch(subject -> mayRead(caller, subject))
+                    ? CompletableFuture.completedFuture(true)
+                    : hold(entry.getSerializedSize(), () -> list(users.build())).thenApply(page -> page.getVersionsCount() > 0);
+        }
+
+        /** Continues to a page with a visible version, because the page token must not name a hidden subject. */
+        CompletionStage<ListSubjectVersionsResponse> list(ListSubjectVersionsRequest request) {
+            return send(command().setListVersions(SchemaRequests.page(request))).thenCompose(reply -> {
+                List<SubjectVersion> all = reply.getPage().getVersionsList();
+                List<SubjectVersion> visible = all.stream().filter(it -> mayRead(caller, it.getSubject())).toList();
+                boolean more = reply.getPage().getMore();
+                if (more && visible.isEmpty()) {
+                    return list(request.toBuilder().setPageToken(SchemaRequests.pageTokenAfter(all)).build());
+                }
+                return CompletableFuture.completedFuture(ListSubjectVersionsResponse.newBuilder()
+                        .addAllVersions(visible).setNextPageToken(more ? SchemaRequests.pageTokenAfter(visible) : "").build());
+            });
+        }
+    }
+}

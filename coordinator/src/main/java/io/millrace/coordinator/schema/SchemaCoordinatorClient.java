@@ -1,0 +1,140 @@
+package io.millrace.coordinator.schema;
+import java.util.concurrent.CompletionException;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import io.millrace.node.capacity.Owner;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import io.millrace.node.routing.PartitionGateway;
+import java.util.Map;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.format.SchemaReply;
+import java.util.Optional;
+import io.millrace.node.error.ApiError;
+import io.millrace.coordinator.runtime.CoordinatorClient;
+import java.util.function.LongFunction;
+import io.millrace.node.error.ApiException;
+import java.util.HashMap;
+import io.millrace.coordinator.format.SchemaCommand;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.schema.state.SchemaStateMachine;
+import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.controller.metadata.FeatureRange;
+import java.util.Set;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.protocol.TopicName;
+import io.millrace.controller.metadata.ClusterMetadata;
+import org.jspecify.annotations.Nullable;
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
+
+/** A client of the schema coordinator, on any broker. Its stages fail with an {@code ApiException}. Thread-safe. */
+public final class SchemaCoordinatorClient {
+    public static final String UPGRADE_NEEDED = "schemas and their ACL rules need feature level " + FeatureRange.SCHEMAS
+            + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'";
+
+    private static final long TIMEOUT_MILLIS = 5_000;
+    private static final int IDS_PER_COMMAND = 10_000;
+    private static final long RESOLVED_BYTES_MAX = 64 << 20;
+
+    private final CoordinatorClient<SchemaCommand, SchemaReply> coordinator;
+    private final LongFunction<CompletionStage<ClusterMetadata>> latestMetadata;
+    private final PartitionGateway gateway;
+    private @Nullable CompletableFuture<TopicMetadata> creation;
+
+    /** @param latestMetadata a linearizable read, with a timeout in milliseconds */
+    public SchemaCoordinatorClient(Supplier<ClusterMetadata> metadata, LongFunction<CompletionStage<ClusterMetadata>> latestMetadata,
+            PartitionGateway gateway, ControllerClient controller) {
+        this.coordinator = new CoordinatorClient<>(TopicName.SCHEMAS, SchemaReply.parser(), metadata, gateway, controller);
+        this.latestMetadata = latestMetadata;
+        this.gateway = gateway;
+    }
+
+    /** Returns the current time on the clock that deadlines use. */
+    public long nowMillis() {
+        return gateway.nowMillis();
+    }
+
+    /** Returns the schemas of the known ids, without authorization. It fails only with COORDINATOR_UNAVAILABLE. */
+    public CompletionStage<Map<Integer, ResolvedSchema>> resolve(Set<Integer> ids) {
+        long deadlineMillis = nowMillis() + TIMEOUT_MILLIS;
+        return CompletableFuture.completedFuture(List.copyOf(ids))
+                .thenCompose(all -> resolveInto(new HashMap<>(), all, deadlineMillis))
+                .exceptionally(thrown -> {
+                    String cause = ApiException.unwrap(thrown) instanceof ApiException known
+                            ? known.error().describe().message() : thrown.toString();
+                    throw new ApiError.CoordinatorUnavailable("cannot read the schema registry: " + cause).asException();
+                });
+    }
+
+    private CompletionStage<Map<Integer, ResolvedSchema>> resolveInto(Map<Integer, ResolvedSchema> found, List<Integer> ids, long deadlineMillis) {
+        if (ids.isEmpty()) {
+            return CompletableFuture.completedFuture(found);
+        } else if (found.values().stream().mapToLong(ResolvedSchema::getSerializedSize).sum() > RESOLVED_BYTES_MAX) {
+            throw new ApiError.Overloaded("one request uses too many large schemas", RESOLVED_BYTES_MAX).asException();
+        }
+        return resolveSome(ids, deadlineMillis).thenCompose(entries -> {
+            for (int i = 0; i < entries.size(); i++) {
+                if (entries.get(i).hasSchema()) {
+                    found.put(ids.get(i), entries.get(i).getSchema());
+                }
+            }
+            return resolveInto(found, ids.subList(entries.size(), ids.size()), deadlineMillis);
+        });
+    }
+
+    /** Returns the results for as many of the first ids as fit into one reply, and at least one. */
+    public CompletionStage<List<SchemaReply.Entry>> resolveSome(List<Integer> ids, long deadlineMillis) {
+        var resolve = SchemaCommand.Resolve.newBuilder().addAllIds(ids.subList(0, Math.min(ids.size(), IDS_PER_COMMAND)));
+        return send(SchemaCommand.newBuilder().setResolve(resolve).build(), Owner.NONE, deadlineMillis)
+                .thenApply(reply -> reply.getResolved().getEntriesList());
+    }
+
+    /** Sends a command. Only a registration or a change of settings creates the internal topic. */
+    public CompletionStage<SchemaReply> send(SchemaCommand command, Owner caller, long deadlineMillis) {
+        CommandKind kind = switch (command.getTypeCase()) {
+            case REGISTER -> CommandKind.IDEMPOTENT_WRITE;
+            case DELETE, ALTER_CONFIG -> CommandKind.WRITE;
+            default -> CommandKind.READ;
+        };
+        Tenant tenant = Tenant.current();
+        return findTopic(command.hasRegister() || command.hasAlterConfig(), deadlineMillis)
+                .thenCompose(topic -> topic.isPresent()
+                        ? tenant.call(() -> coordinator.as(caller).send(topic.get(), 0, command, kind, 0, deadlineMillis))
+                        : CompletableFuture.completedFuture(new SchemaStateMachine(0).handle(command, 0).reply()))
+                .thenApply(reply -> {
+                    if (reply.hasRejected()) {
+                        throw CommonMessages.decode(reply.getRejected()).asException();
+                    }
+                    return reply;
+                });
+    }
+
+    /** The local metadata may lag, so only a linearizable read proves that the registry is empty. */
+    private CompletionStage<Optional<TopicMetadata>> findTopic(boolean create, long deadlineMillis) {
+        Optional<TopicMetadata> known = coordinator.topic();
+        if (known.isPresent()) {
+            return CompletableFuture.completedFuture(known);
+        }
+        return latestMetadata.apply(deadlineMillis - nowMillis()).thenCompose(latest -> {
+            if (!create) {
+                return CompletableFuture.completedFuture(latest.topic(TopicName.SCHEMAS));
+            } else if (latest.featureLevel() < FeatureRange.SCHEMAS) {
+                throw SchemaErrorCode.NOT_PERMITTED.exception(UPGRADE_NEEDED);
+            }
+            return createTopic().thenApply(Optional::of);
+        });
+    }
+
+    /** Concurrent callers share one request, which also succeeds if another broker creates the topic first. */
+    private synchronized CompletionStage<TopicMetadata> createTopic() {
+        if (creation == null || creation.isDone()) {
+            creation = coordinator.ensureTopic(1, TIMEOUT_MILLIS)
+                    .exceptionallyCompose(thrown -> latestMetadata.apply(TIMEOUT_MILLIS).thenApply(latest ->
+                            latest.topic(TopicName.SCHEMAS).orElseThrow(() -> new CompletionException(ApiException.unwrap(thrown)))))
+                    .toCompletableFuture();
+        }
+        return creation;
+    }
+}

@@ -1,0 +1,5 @@
+/** The coordinator of the schema registry, and its clients (decision 070). */
+@NullMarked
+package io.millrace.coordinator.schema;
+
+import org.jspecify.annotations.NullMarked;

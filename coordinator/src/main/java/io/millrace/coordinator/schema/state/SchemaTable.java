@@ -1,0 +1,220 @@
+package io.millrace.coordinator.schema.state;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.Map;
+import io.millrace.node.capacity.Capacity;
+import java.util.HashMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import io.millrace.coordinator.format.StoredSchemaRecord;
+import java.util.Comparator;
+import java.util.Collections;
+import org.jspecify.annotations.Nullable;
+import java.util.TreeMap;
+import java.util.Optional;
+import io.millrace.node.capacity.Owner;
+import java.util.Objects;
+import io.millrace.protocol.v1.SchemaConfig;
+import com.google.protobuf.ByteString;
+import io.millrace.coordinator.format.StoredSchemaRecord.Counter;
+import io.millrace.coordinator.format.StoredSchemaRecord.Settings;
+import io.millrace.coordinator.format.StoredSchemaRecord.Deletion;
+import io.millrace.coordinator.format.StoredSchemaRecord.Version;
+import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
+
+/**
+ * The registry's state, which only records change. A truncated log starts with records about entries that its
+ * checkpoint supplies later, so {@link #apply} assumes no earlier record.
+ */
+final class SchemaTable {
+    private static final String COUNTER_KEY = "counter";
+    static final String SUBJECT_KEY = "subject/";
+    private static final String ID_KEY = "id/";
+
+    /** The approximate heap size of a schema, reference, version or setting, apart from its strings. */
+    private static final int ENTRY_BYTES = 400;
+
+    private static final Comparator<Version> ORDER =
+            Comparator.comparing(Version::getSubject).thenComparingInt(Version::getVersion);
+
+    private record Target(String subject, int version) {}
+
+    final Capacity bytes;
+    private final NavigableMap<Integer, Schema> schemas = new TreeMap<>();
+    private final NavigableMap<String, NavigableMap<Integer, Version>> subjects = new TreeMap<>();
+    private final NavigableMap<String, Settings> settings = new TreeMap<>();
+    private final Map<ByteString, Integer> idsByFingerprint = new HashMap<>();
+    private final Map<Integer, Set<Version>> versionsById = new HashMap<>();
+    private final Map<Target, Set<Integer>> referrers = new HashMap<>();
+    private long lastId;
+    private long recoveries;
+
+    SchemaTable(long bytesMax) {
+        this.bytes = new Capacity("schema_bytes", bytesMax);
+    }
+
+    /** Returns the schema, which has no definition if it is unknown or permanently deleted. */
+    Schema schema(int id) {
+        return schemas.getOrDefault(id, Schema.getDefaultInstance());
+    }
+
+    /** Returns the lowest id that the schema has ever had, or else the next unused id. */
+    long idFor(ByteString fingerprint) {
+        Integer known = idsByFingerprint.get(fingerprint);
+        return known == null ? lastId + 1 : known.longValue();
+    }
+
+    NavigableSet<String> subjects() {
+        return subjects.navigableKeySet();
+    }
+
+    NavigableMap<Integer, Version> versions(String subject) {
+        return subjects.getOrDefault(subject, Collections.emptyNavigableMap());
+    }
+
+    Stream<Version> latestFirst(String subject, boolean includeDeleted) {
+        // A stream of the descending map's values would first count them.
+        return versions(subject).descendingKeySet().stream().map(versions(subject)::get).filter(it -> includeDeleted || !it.getDeleted());
+    }
+
+    Set<Version> versionsWithId(int id) {
+        return versionsById.getOrDefault(id, Set.of());
+    }
+
+    /** Returns the versions whose schemas refer to this one, ordered by id. */
+    Stream<Version> referrers(Version version) {
+        return referrers.getOrDefault(new Target(version.getSubject(), version.getVersion()), Set.of()).stream()
+                .flatMap(id -> versionsWithId(id).stream());
+    }
+
+    SchemaConfig configured(String subject) {
+        return settings.getOrDefault(subject, Settings.getDefaultInstance()).getConfig();
+    }
+
+    Counter counter() {
+        return Counter.newBuilder().setLastId(lastId).setRecoveries(recoveries).build();
+    }
+
+    int schemaCount() {
+        return versionsById.size();
+    }
+
+    void apply(StoredSchemaRecord record) {
+        switch (record.getTypeCase()) {
+            case SCHEMA -> put(record.getSchema());
+            case VERSION -> put(record.getVersion());
+            case SETTINGS -> put(record.getSettings());
+            case DELETION -> delete(record.getDeletion());
+            case COUNTER -> {
+                lastId = Math.max(lastId, record.getCounter().getLastId());
+                recoveries = record.getCounter().getRecoveries();
+            }
+            case BARRIER, TYPE_NOT_SET -> {}
+        }
+    }
+
+    private void put(Schema schema) {
+        Schema old = schemas.put(schema.getId(), schema);
+        if (old != null) {
+            bytes.add(Owner.ofAccount(old.getAccount()), -sizeOf(old));
+            targets(old).forEach(target -> removeFrom(referrers, target, old.getId()));
+        }
+        bytes.add(Owner.ofAccount(schema.getAccount()), sizeOf(schema));
+        targets(schema).forEach(it -> referrers.computeIfAbsent(it, key -> new TreeSet<>()).add(schema.getId()));
+        idsByFingerprint.merge(schema.getFingerprint(), schema.getId(), Math::min);
+        lastId = Math.max(lastId, schema.getId());
+    }
+
+    private void put(Version version) {
+        remove(version.getSubject(), version.getVersion());
+        subjects.computeIfAbsent(version.getSubject(), key -> new TreeMap<>()).put(version.getVersion(), version);
+        versionsById.computeIfAbsent(version.getId(), key -> new TreeSet<>(ORDER)).add(version);
+        bytes.add(Owner.ofAccount(version.getAccount()), sizeOf(version.getSubject()));
+        lastId = Math.max(lastId, version.getId());
+    }
+
+    private void put(Settings next) {
+        Settings old = settings.remove(next.getSubject());
+        if (old != null) {
+            bytes.add(Owner.ofAccount(old.getAccount()), -sizeOf(old.getSubject()));
+        }
+        if (!next.getConfig().equals(SchemaConfig.getDefaultInstance())) {
+            settings.put(next.getSubject(), next);
+            bytes.add(Owner.ofAccount(next.getAccount()), sizeOf(next.getSubject()));
+        }
+    }
+
+    private void delete(Deletion deletion) {
+        for (int number : deletion.getVersionsList()) {
+            Version old = remove(deletion.getSubject(), number);
+            if (old != null && !deletion.getPermanent()) {
+                put(old.toBuilder().setDeleted(true).build());
+            }
+        }
+        for (int id : deletion.getUnusedIdsList()) {
+            if (schemas.containsKey(id)) {
+                put(schema(id).toBuilder().clearDefinition().clearReferenceIds().build());
+            }
+        }
+    }
+
+    private @Nullable Version remove(String subject, int number) {
+        Version old = versions(subject).get(number);
+        if (old != null) {
+            versions(subject).remove(number);
+            subjects.remove(subject, Collections.emptyNavigableMap());
+            removeFrom(versionsById, old.getId(), old);
+            bytes.add(Owner.ofAccount(old.getAccount()), -sizeOf(subject));
+        }
+        return old;
+    }
+
+    private static <K, V> void removeFrom(Map<K, Set<V>> index, K key, V value) {
+        index.computeIfPresent(key, (same, values) -> values.remove(value) && values.isEmpty() ? null : values);
+    }
+
+    private static Stream<Target> targets(Schema schema) {
+        return schema.getDefinition().getReferencesList().stream().map(it -> new Target(it.getSubject(), it.getVersion()));
+    }
+
+    static long sizeOf(Schema schema) {
+        return schema.getSerializedSize() + ENTRY_BYTES * (1L + schema.getReferenceIdsCount());
+    }
+
+    /** Returns the size of one version, or of the settings, of a subject. */
+    static long sizeOf(String subject) {
+        return ENTRY_BYTES + 2L * subject.length();
+    }
+
+    /** Iterates over the counter, the ids and the subjects, in this order. */
+    Optional<String> keyAfter(String key) {
+        if (key.isEmpty()) {
+            return Optional.of(COUNTER_KEY);
+        } else if (key.startsWith(SUBJECT_KEY)) {
+            String subject = key.substring(SUBJECT_KEY.length());
+            return Stream.of(subjects.higherKey(subject), settings.higherKey(subject))
+                    .filter(Objects::nonNull)
+                    .min(Comparator.naturalOrder())
+                    .map(SUBJECT_KEY::concat);
+        }
+        Integer next = schemas.higherKey(key.equals(COUNTER_KEY) ? 0 : idOf(key));
+        return Optional.of(next == null ? SUBJECT_KEY : ID_KEY + next);
+    }
+
+    Stream<StoredSchemaRecord.Builder> snapshot(String key) {
+        if (key.equals(COUNTER_KEY)) {
+            return Stream.of(StoredSchemaRecord.newBuilder().setCounter(counter()));
+        } else if (key.startsWith(ID_KEY)) {
+            return Stream.of(StoredSchemaRecord.newBuilder().setSchema(schema(idOf(key))));
+        }
+        String subject = key.substring(SUBJECT_KEY.length());
+        return Stream.concat(
+                Stream.ofNullable(settings.get(subject)).map(it -> StoredSchemaRecord.newBuilder().setSettings(it)),
+                versions(subject).values().stream().map(it -> StoredSchemaRecord.newBuilder().setVersion(it)));
+    }
+
+    private static int idOf(String key) {
+        return Integer.parseInt(key.substring(ID_KEY.length()));
+    }
+}
