@@ -39,4 +39,7 @@
   <!-- The S3 client logs credentials and records. LogLevels refuses to change these levels. -->
   <logger name="software.amazon" level="OFF"/>
   <logger name="org.apache.hc" level="OFF"/>
+  <!-- These report mistakes in the schemas of clients. -->
+  <logger name="org.apache.avro" level="OFF"/>
+  <logger name="com.networknt" level="OFF"/>
 </configuration>

@@ -25,6 +25,7 @@ import io.millrace.partition.net.ClientText;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import io.millrace.schema.format.RegularExpressions;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

@@ -1,7 +1,7 @@
 package io.millrace.coordinator.group.state;
 
 import com.google.re2j.Pattern;
-import io.millrace.coordinator.filter.RegularExpressions;
+import io.millrace.schema.format.RegularExpressions;
 import io.millrace.coordinator.group.state.TopicsSnapshot.Topic;
 import io.millrace.protocol.TopicName;
 import java.util.ArrayDeque;

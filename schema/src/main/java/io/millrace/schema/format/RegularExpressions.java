@@ -1,4 +1,4 @@
-package io.millrace.coordinator.filter;
+package io.millrace.schema.format;
 
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;

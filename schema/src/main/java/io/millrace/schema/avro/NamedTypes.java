@@ -1,0 +1,88 @@
+package io.millrace.schema.avro;
+import org.jspecify.annotations.Nullable;
+import io.millrace.schema.format.JsonTrees;
+import java.util.Map;
+import io.millrace.schema.format.SchemaException;
+import java.util.HashMap;
+import java.util.Set;
+import java.util.HashSet;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import org.apache.avro.ParseContext;
+import org.apache.avro.Schema;
+
+/**
+ * The symbol table of Avro's parser for a schema and its dependencies. It requires a definition before each use, as the
+ * specification does, and omits Avro's pass for forward references, which is recursive and takes quadratic time.
+ */
+final class NamedTypes extends ParseContext {
+    private static final int NAME_LENGTH_MAX = 255;
+
+    /** The placeholders for records that are used in their own definitions, by full name. */
+    private final Map<String, Schema> placeholders = new HashMap<>();
+
+    private final Set<String> checked = new HashSet<>();
+
+    Schema parse(String text) {
+        JsonNode json = JsonTrees.readSchema(text);
+        checkNames(json);
+        // Avro's check of defaults can take exponential time, and does not end for a recursive default.
+        Schema schema = new Schema.Parser(this).setValidateDefaults(false).parse(json.toString());
+        checkDefinedBeforeUse(schema);
+        return schema;
+    }
+
+    @Override
+    public Schema find(String name, @Nullable String namespace) {
+        String fullName = namespace == null || name.contains(".") ? name : namespace + "." + name;
+        return contains(name) || contains(fullName)
+                ? super.find(name, namespace)
+                : placeholders.computeIfAbsent(fullName, key -> Schema.createRecord(key, null, null, false));
+    }
+
+    @Override
+    public void put(Schema type) {
+        if (type.getType() == Schema.Type.RECORD) {
+            if (contains(type.getFullName())) {
+                throw new SchemaException("the type " + type.getFullName() + " is defined twice; use its name");
+            }
+            Schema placeholder = placeholders.get(type.getFullName());
+            if (placeholder != null) {
+                placeholder.setFields(type.getFields().stream().map(field -> new Schema.Field(field, field.schema())).toList());
+                type.getAliases().forEach(alias -> placeholder.addAlias(alias, ""));
+            }
+        }
+        super.put(type);
+    }
+
+    @Override
+    public Schema resolve(Schema type) {
+        return type;
+    }
+
+    /** Avro copies a namespace into every name and alias in it. */
+    private static void checkNames(JsonNode json) {
+        if (json.has("type") && Math.max(json.path("name").asText().length(), json.path("namespace").asText().length()) > NAME_LENGTH_MAX) {
+            throw new SchemaException("a name or namespace has more than " + NAME_LENGTH_MAX + " characters");
+        }
+        json.forEach(NamedTypes::checkNames);
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private void checkDefinedBeforeUse(Schema type) {
+        switch (type.getType()) {
+            case ARRAY -> checkDefinedBeforeUse(type.getElementType());
+            case MAP -> checkDefinedBeforeUse(type.getValueType());
+            case UNION -> type.getTypes().forEach(this::checkDefinedBeforeUse);
+            case RECORD -> {
+                if (checked.add(type.getFullName()) || !type.hasFields()) {
+                    if (type != getNamedSchema(type.getFullName())) {
+                        throw new SchemaException("the type " + type.getFullName() + " is undefined; define it first, or add a reference");
+                    }
+                    type.getFields().forEach(field -> checkDefinedBeforeUse(field.schema()));
+                }
+            }
+            default -> {}
+        }
+    }
+}
