@@ -47,7 +47,7 @@ public final class SchemaStateMachine
     /** The ids to skip after a disaster recovery, because records may carry ids from the lost part of the log. */
     static final int IDS_PER_RECOVERY = 1_000_000;
 
-    static final int SUBJECT_VERSIONS_MAX = 10_000;
+    private static final int SUBJECT_VERSIONS_MAX = 10_000;
 
     /** The number of entries, including soft-deleted ones. */
     public record Size(int schemas, int subjects) {}

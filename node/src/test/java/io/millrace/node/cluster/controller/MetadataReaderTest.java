@@ -1,0 +1,48 @@
+package io.millrace.node.cluster.controller;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import org.junit.jupiter.api.Test;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.error.ApiException;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.controller.metadata.ClusterMetadata;
+import org.junit.jupiter.api.AfterAll;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import java.util.Optional;
+import io.millrace.partition.raft.message.ReadOutcome;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.assertThat;
+
+class MetadataReaderTest {
+    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
+
+    private final TestProbe<ReplicaMessage> replica = KIT.createTestProbe();
+    private final MetadataView view = new MetadataView();
+    private final MetadataReader reader = new MetadataReader(KIT.system(), replica.getRef(), view);
+
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
+
+    @Test
+    void laggingMetadataIsNeverReturned() {
+        var read = reader.read(200).toCompletableFuture();
+        respond(new ReadOutcome.Ready(5));
+        assertThatThrownBy(read::join).hasCauseInstanceOf(ApiException.class);
+    }
+
+    @Test
+    void readWaitsForALeaderAndForItsIndex() {
+        var read = reader.read(30_000).toCompletableFuture();
+        respond(new ReadOutcome.Rejected(ReadOutcome.Reason.NO_LEADER));
+        respond(new ReadOutcome.Ready(5));
+        view.publish(new MetadataView.State(ClusterMetadata.EMPTY.skip(5), true, Optional.empty()));
+        assertThat(read.join().appliedIndex()).isEqualTo(5);
+    }
+
+    private void respond(ReadOutcome outcome) {
+        replica.expectMessageClass(MetadataReplica.ReadIndex.class).replyTo().tell(outcome);
+    }
+}
