@@ -56,6 +56,7 @@ class AuthorizationTest {
     private static final String COMMIT = "{'group':'$G','offsets':[{'topic':'$T'}]}";
     private static final String ACLS = "{'acls':[{'principal':'User:$U','operation':'READ','resourceType':'CLUSTER'}]}";
 
+    private static final String SCHEMA = "{'subject':'$G','schema':{'type':'PROTOBUF','text':'message M {}'}}";
     private static final String BY_ID = "{'transactionalId':'$G'}";
     private static final String IN_TRANSACTION = "{'transaction':$X,";
 
@@ -116,6 +117,14 @@ class AuthorizationTest {
                             + ScramCredential.decoy(ScramMechanism.SCRAM_SHA_256, "")
                                     .encode()
                                     .replace("$", "\\u0024") + "']}"),
+            entry("RegisterSchema", SCHEMA),
+            entry("LookUpSchema", SCHEMA),
+            entry("CheckSchema", SCHEMA),
+            entry("GetSchema", "{'id':1}"),
+            entry("GetSubjectVersion", "{'subject':'$G'}"),
+            entry("DeleteSubject", "{'subject':'$G'}"),
+            entry("GetSchemaConfig", "{'subject':'$G'}"),
+            entry("AlterSchemaConfig", "{'subject':'$G','config':{'compatibility':'FULL'}}"),
             entry("DescribeRoute", "{'name':'$G'}"),
             entry("PauseRoute", "{'name':'$G'}"),
             entry("ResumeRoute", "{'name':'$G'}"),
@@ -195,6 +204,7 @@ class AuthorizationTest {
         }
         prepare("PrepareMessage", body("PrepareMessage").replace("$T", "public").replace("$G", "producers"));
         prepare("CancelScheduledMessage", body("CancelScheduledMessage"));
+        prepare("RegisterSchema", SCHEMA.replace("$G", "base"));
     }
 
     @AfterAll
@@ -325,6 +335,8 @@ class AuthorizationTest {
             prepare("CreateRoute", fill(body("CreateRoute")));
         } else if (List.of("AlterUser", "DeleteUser").contains(rpc)) {
             prepare("CreateUser", fill(body("CreateUser")));
+        } else if (row.requires().contains("subject")) {
+            prepare("RegisterSchema", fill(SCHEMA));
         } else if (rpc.contains("DeadLetter")) {
             prepare("Receive", fill(body("Receive")));
         } else if (rpc.contains("Share")) {
@@ -383,6 +395,23 @@ class AuthorizationTest {
     }
 
     @Test
+    void referencesIdsAndRegistrySettingsNeedFurtherRights() throws Exception {
+        String referring = fill("{'subject':'$G','schema':{'type':'PROTOBUF','text':'message N {}',"
+                + "'references':[{'name':'m.proto','subject':'base','version':1}]}}");
+        Acl own = allow(ALL, Resource.subject(group));
+        grant(own, allow(Operation.READ, Resource.subject("base")));
+        assertThat(alice.send("RegisterSchema", referring)).contains("id: 2");
+        assertThat(alice.send("GetSchema", "{'id':2}")).contains("message M");
+
+        grant(own);
+        assertThat(alice.send("RegisterSchema", referring)).contains(DENIED, "base");
+        assertThat(alice.send("GetSchema", "{'id':2}")).contains(DENIED, "base");
+        assertThat(alice.send("RegisterSchema", fill("{'subject':'$G','id':9}"))).contains(DENIED, "CLUSTER");
+        grant(allow(ALL, Resource.subject("*")));
+        assertThat(alice.send("AlterSchemaConfig", "{}")).contains(DENIED, "CLUSTER");
+    }
+
+    @Test
     void recordOfAScheduledMessageNeedsTheRightToRead() throws Exception {
         String request = "{'id':'public:1','includeRecord':true}";
         grant(allow(WRITE, Resource.topic(topic)));
@@ -436,6 +465,7 @@ class AuthorizationTest {
     @Test
     void authorizationComesBeforeValidation() throws Exception {
         Map<String, String> naming = Map.of(
+                "GetSchema", "{'id':1}",
                 "GetMetadata", "{'topics':['']}",
                 "Subscribe", "{'partitions':[{}]}",
                 "Consume", "{'subscribe':{}}",

@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The tables of {@code docs/reference/permissions.md}. */
+/** The tables of {@code docs/reference/permissions.md} and {@code schema-permissions.md}. */
 final class PermissionsTable {
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
     private static final Pattern RIGHT = Pattern.compile("`(\\w+)` on the (transactional id|\\w+)");
@@ -40,7 +40,9 @@ final class PermissionsTable {
     /** Returns the row of each request. */
     static Map<String, Row> read() throws IOException {
         Map<String, Row> rows = new TreeMap<>();
-        for (String line : Files.readAllLines(Path.of("../docs/reference/permissions.md"))) {
+        String pages = Files.readString(Path.of("../docs/reference/permissions.md"))
+                + Files.readString(Path.of("../docs/reference/schema-permissions.md"));
+        for (String line : pages.lines().toList()) {
             if (line.startsWith("|")) {
                 String[] cells = line.split("\\|", -1);
                 Row row = new Row(

@@ -6,7 +6,7 @@ import { badge, Card, Check, Empty, href, html, loaded, Page, Table, Warnings } 
 const DRAWN_MAX = 120;
 
 export const isInternal = topic =>
-  /^__(metadata|groups|transactions|shares|routes|scheduler(_payloads)?)$/.test(topic.name);
+  /^__(metadata|groups|transactions|shares|routes|schemas|scheduler(_payloads)?)$/.test(topic.name);
 
 export function Topology({ status }) {
   const topics = useLoad(() => get('topics'), [], 1500);

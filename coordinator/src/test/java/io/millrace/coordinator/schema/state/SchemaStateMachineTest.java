@@ -1,4 +1,5 @@
 package io.millrace.coordinator.schema.state;
+import java.util.TreeMap;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.format.SchemaReply;
 import java.util.Random;
@@ -110,7 +111,7 @@ class SchemaStateMachineTest {
     @Test
     void eachRecoverySkipsIdsOnce() {
         register(schema("a", "x"));
-        ClusterMetadata recovered = ClusterMetadata.EMPTY.skip(ClusterMetadata.INDEXES_PER_RECOVERY);
+        ClusterMetadata recovered = ClusterMetadata.EMPTY.recovered("c", 1, new TreeMap<>(), ClusterMetadata.INDEXES_PER_RECOVERY);
         log.addAll(machine.metadataChanged(recovered, 0).records());
         machine = load(checkpoint(machine));
         assertThat(machine.metadataChanged(recovered, 0).records()).isEmpty();

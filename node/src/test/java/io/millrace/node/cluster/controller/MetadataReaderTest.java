@@ -29,7 +29,7 @@ class MetadataReaderTest {
     @Test
     void laggingMetadataIsNeverReturned() {
         var read = reader.read(200).toCompletableFuture();
-        respond(new ReadOutcome.Ready(5));
+        respond(new ReadOutcome.Ready(1));
         assertThatThrownBy(read::join).hasCauseInstanceOf(ApiException.class);
     }
 
@@ -37,9 +37,9 @@ class MetadataReaderTest {
     void readWaitsForALeaderAndForItsIndex() {
         var read = reader.read(30_000).toCompletableFuture();
         respond(new ReadOutcome.Rejected(ReadOutcome.Reason.NO_LEADER));
-        respond(new ReadOutcome.Ready(5));
-        view.publish(new MetadataView.State(ClusterMetadata.EMPTY.skip(5), true, Optional.empty()));
-        assertThat(read.join().appliedIndex()).isEqualTo(5);
+        respond(new ReadOutcome.Ready(1));
+        view.publish(new MetadataView.State(ClusterMetadata.EMPTY.skip(1), true, Optional.empty()));
+        assertThat(read.join().appliedIndex()).isEqualTo(1);
     }
 
     private void respond(ReadOutcome outcome) {

@@ -1,4 +1,12 @@
 package io.millrace.broker.listener.kafka.admin;
+import io.millrace.protocol.v1.ListAclsRequest;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.security.AclConversions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -630,6 +638,19 @@ class KafkaAdminTest {
                             upsert(mallory, "mallory", ScramMechanism.SCRAM_SHA_256, 4_096))
                     .forEach(result -> assertFails(result, ClusterAuthorizationException.class));
         }
+    }
+
+    @Test
+    void aclRequestsIgnoreRulesForSubjects() throws Exception {
+        var security = SecurityServiceGrpc.newBlockingStub(broker.channel());
+        var rule = AclConversions.toProto(Acl.allow(Principal.user("sam"), Operation.READ, Resource.subject("s")));
+        security.createAcls(CreateAclsRequest.newBuilder().addAcls(rule).build());
+        var filter = new AclBindingFilter(ResourcePatternFilter.ANY,
+                new AccessControlEntryFilter("User:sam", null, AclOperation.ANY, AclPermissionType.ANY));
+
+        assertThat(admin.describeAcls(filter).values().get()).isEmpty();
+        assertThat(admin.deleteAcls(List.of(filter)).all().get()).isEmpty();
+        assertThat(security.listAcls(ListAclsRequest.getDefaultInstance()).getAclsList()).contains(rule);
     }
 
     /** Returns the properties of a client that authenticates with a certificate. */
