@@ -1,4 +1,6 @@
 package io.millrace.client;
+import io.millrace.client.internal.admin.DefaultSchemaAdmin;
+import io.millrace.client.admin.SchemaAdmin;
 
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
@@ -404,6 +406,15 @@ public final class MillraceClient implements AutoCloseable {
      */
     public RouteAdmin routes() {
         return new DefaultRouteAdmin(caller);
+    }
+
+    /**
+     * Returns a client of the schema registry.
+     *
+     * @return a schema admin client, which need not be closed
+     */
+    public SchemaAdmin schemas() {
+        return new DefaultSchemaAdmin(caller);
     }
 
     /**
