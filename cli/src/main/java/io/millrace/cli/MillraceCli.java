@@ -1,4 +1,5 @@
 package io.millrace.cli;
+import io.millrace.cli.schema.SchemaCommands;
 
 import io.millrace.cli.admin.BrokerCommands;
 import io.millrace.cli.admin.ClusterCommand;
@@ -117,6 +118,7 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(new ConsumeCommand(console))
                 .addSubcommand(ScheduledCommands.commandLine(console))
                 .addSubcommand(RouteCommands.commandLine(console))
+                .addSubcommand(SchemaCommands.commandLine(console))
                 .addSubcommand(BackupCommands.commandLine(console))
                 .addSubcommand(ClusterCommand.commandLine(console))
                 .addSubcommand(new BenchCommand(console))

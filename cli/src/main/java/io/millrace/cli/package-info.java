@@ -4,7 +4,8 @@
  * result.
  *
  * <p>For scripts, data goes to stdout and everything else to stderr. The exit status is 0 for success, 1 for failure
- * and 2 for invalid usage. Values are passed through as bytes. A closed output pipe ends a command silently.
+ * and 2 for invalid usage. Values are passed through as bytes, unless they have a schema. A
+ * closed output pipe ends a command silently.
  */
 @NullMarked
 package io.millrace.cli;

@@ -208,6 +208,7 @@ class WorkQueueTest {
         thread.start();
         try {
             assertThat(cli("consume demo-orders-eu --from-beginning -n 1")).contains("\"totalCents\":");
+            assertThat(cli("consume demo-payments --from-beginning -n 1")).contains("\"currency\":\"EUR\"");
             // A reminder needs a committed invoice, the consumer group and the scheduler.
             assertThat(cli("consume demo-reminders --from-beginning -n 1")).contains("payment-due", "order-");
             assertThat(cli("consume demo-orders.dlq --from-beginning -n 1")).contains("\"shipTo\":null");

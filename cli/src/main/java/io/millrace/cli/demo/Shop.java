@@ -1,4 +1,7 @@
 package io.millrace.cli.demo;
+import io.millrace.cli.schema.SchemaCodec;
+import io.millrace.client.admin.SchemaSource;
+import io.millrace.cli.support.JsonObject;
 
 import io.millrace.cli.support.Json;
 import io.millrace.client.MillraceClient;
@@ -36,6 +39,13 @@ final class Shop {
     private static final String EU_ORDERS = "demo-orders-eu";
     private static final String INVOICES = "demo-invoices";
     private static final String REMINDERS = "demo-reminders";
+    private static final String PAYMENTS = "demo-payments";
+    private static final String PAYMENT_SCHEMA =
+            """
+            {"type": "record", "name": "Payment", "namespace": "demo", "fields": [
+              {"name": "customer", "type": "string"},
+              {"name": "amountCents", "type": "int"},
+              {"name": "currency", "type": "string"}]}""";
     private static final String SHIPPING_GROUP = "demo-shipping";
     /** One hour or 32 MiB per partition. Retention deletes whole segments, so they are small. */
     private static final Map<String, String> RETENTION = Map.of(
@@ -66,7 +76,7 @@ final class Shop {
 
     /** Creates what is missing. The dead-letter topic too, which could not be created while a broker is down. */
     void createResources() {
-        Map.of(ORDERS, 6, EU_ORDERS, 2, INVOICES, 3, REMINDERS, 1, ORDERS + ".dlq", 1)
+        Map.of(ORDERS, 6, EU_ORDERS, 2, INVOICES, 3, REMINDERS, 1, PAYMENTS, 1, ORDERS + ".dlq", 1)
                 .forEach((topic, partitions) -> ignoring(ErrorCode.TOPIC_ALREADY_EXISTS, () -> client.admin()
                         .createTopic(topic, partitions, Admin.REPLICATION_FACTOR_DEFAULT, RETENTION)));
         ignoring(ErrorCode.ROUTE_ALREADY_EXISTS, () -> client.routes()
@@ -76,7 +86,7 @@ final class Shop {
 
     Map<String, Runnable> services() {
         return Map.of(
-                "checkout", this::checkOut, "reminder", this::remind, "shipping", this::ship, "billing", this::bill);
+                "checkout", this::checkOut, "reminder", this::remind, "shipping", this::ship, "billing", this::bill, "payment", this::pay);
     }
 
     boolean isOpen() {
@@ -227,6 +237,28 @@ final class Shop {
         } catch (MillraceException e) {
             if (e.errorCode() != expected) {
                 throw e;
+            }
+        }
+    }
+
+    /** Writes Avro records. Stays idle until the cluster's feature level allows schemas. */
+    private void pay() {
+        if (client.admin().describeFeatures().level() < 2) {
+            boolean unused = isOpenAfter(Duration.ofMinutes(1));
+            return;
+        }
+        var schema = new SchemaSource(SchemaSource.Type.AVRO, PAYMENT_SCHEMA, List.of());
+        int id = client.schemas().register(PAYMENTS + "-value", schema).id();
+        SchemaCodec codec = new SchemaCodec(id, client.schemas().schema(id));
+        Random random = new Random();
+        try (Producer producer = client.newProducer()) {
+            while (isOpenAfter(TICK)) {
+                String customer = "customer-" + random.nextInt(100, 400);
+                String json = JsonObject.of("customer", customer)
+                        .with("amountCents", random.nextInt(499, 30_000))
+                        .with("currency", "EUR")
+                        .line();
+                producer.sendSync(ProducerRecord.of(PAYMENTS, Bytes.utf8(customer), codec.encode(json, "")));
             }
         }
     }

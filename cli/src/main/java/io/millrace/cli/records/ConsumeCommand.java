@@ -53,6 +53,9 @@ import picocli.CommandLine.Spec;
             "  %%h      headers    %%o  offset       %%K  key size (-1 if null)",
             "  %%%%      percent sign                Escapes: \\n \\t \\r \\0 \\\\ \\xNN",
             "",
+            "Keys and values with a schema id are printed as JSON, unless you add --raw. The",
+            "format json keeps their bytes, and adds keyDecoded and valueDecoded.",
+            "",
             "Examples:",
             "  millrace consume orders --until-end > orders.txt",
             "  millrace consume orders --from-timestamp 2026-11-21T12:00:00Z --until-end",
@@ -80,6 +83,9 @@ public final class ConsumeCommand implements Runnable {
 
     @Mixin
     private final TopicArgument topic = new TopicArgument();
+
+    @Mixin
+    private final RawOption raw = new RawOption();
 
     @Option(
             names = {"-p", "--partition"},
@@ -156,9 +162,10 @@ public final class ConsumeCommand implements Runnable {
     @SuppressWarnings("try") // The notice only needs to be closed.
     public void run() {
         StartOffset start = checkArguments();
-        RecordFormat recordFormat = parseFormat();
+        checkFormat();
         try (MillraceClient client = connection.client(console, transport.value());
                 ThrottleNotice throttled = ThrottleNotice.watch(console, client)) {
+            RecordFormat recordFormat = RecordFormat.parse(format, raw.decoder(client, console));
             if (group != null) {
                 new GroupConsumeLoop(console, recordFormat, topic.name(), remaining())
                         .run(client, group, isolation, filter, untilEnd ? offsetRanges(client) : null);
@@ -211,9 +218,9 @@ public final class ConsumeCommand implements Runnable {
         }
     }
 
-    private RecordFormat parseFormat() {
+    private void checkFormat() {
         try {
-            return RecordFormat.parse(format);
+            RecordFormat.parse(format, RecordDecoder.RAW);
         } catch (CliException e) {
             throw usageError(String.valueOf(e.getMessage()));
         }

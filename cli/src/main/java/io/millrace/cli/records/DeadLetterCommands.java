@@ -1,4 +1,5 @@
 package io.millrace.cli.records;
+import picocli.CommandLine.Mixin;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
@@ -73,6 +74,9 @@ public final class DeadLetterCommands extends CommandGroup {
         @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
 
+        @Mixin
+        private final RawOption raw = new RawOption();
+
         ListAll(Console console) {
             super(console);
         }
@@ -88,16 +92,17 @@ public final class DeadLetterCommands extends CommandGroup {
         protected void run(MillraceClient client) {
             List<DeadLetter> found = client.queueAdmin().listDeadLetters(group, topic, limit + 1);
             List<DeadLetter> shown = found.subList(0, Math.min(limit, found.size()));
-            console.print(json ? Json.line(out -> write(out, shown)) : table(shown));
+            RecordDecoder decoder = raw.decoder(client, console);
+            console.print(json ? Json.line(out -> write(out, shown, decoder)) : table(shown, decoder));
             if (found.size() > limit) {
                 console.warn(List.of("there are more dead letters than the --limit of " + limit));
             }
         }
 
-        private static String table(List<DeadLetter> letters) {
+        private static String table(List<DeadLetter> letters, RecordDecoder decoder) {
             Table table = new Table("ID", "ORIGINAL", "KEY", "RETRIES", "REASON");
             for (DeadLetter letter : letters) {
-                Bytes key = letter.record().key();
+                Bytes key = decoder.display(letter.record().key());
                 table.row(
                         letter.record().partition() + ":" + letter.record().offset(),
                         letter.originalPartition() + ":" + letter.originalOffset(),
@@ -108,12 +113,12 @@ public final class DeadLetterCommands extends CommandGroup {
             return table.toString();
         }
 
-        private static void write(JsonGenerator out, List<DeadLetter> letters) throws IOException {
+        private static void write(JsonGenerator out, List<DeadLetter> letters, RecordDecoder decoder) throws IOException {
             out.writeStartObject();
             Json.writeObjects(out, "deadLetters", letters, letter -> {
                 out.writeNumberField("partition", letter.record().partition());
                 out.writeNumberField("offset", letter.record().offset());
-                RecordFormat.writeJson(out, "key", letter.record().key());
+                RecordFormat.writeJson(out, "key", letter.record().key(), decoder);
                 out.writeNumberField("originalPartition", letter.originalPartition());
                 out.writeNumberField("originalOffset", letter.originalOffset());
                 out.writeNumberField("retryCount", letter.retries());
@@ -140,6 +145,9 @@ public final class DeadLetterCommands extends CommandGroup {
                 description = "Output format, as for 'millrace consume'. Default: json.")
         private String format = "json";
 
+        @Mixin
+        private final RawOption raw = new RawOption();
+
         Show(Console console) {
             super(console);
         }
@@ -151,7 +159,7 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            RecordFormat output = RecordFormat.parse(format);
+            RecordFormat output = RecordFormat.parse(format, raw.decoder(client, console));
             String[] position = id.split(":", 2);
             DeadLetter letter =
                     client.queueAdmin().deadLetter(topic, Integer.parseInt(position[0]), Long.parseLong(position[1]));

@@ -1,4 +1,6 @@
 package io.millrace.cli.records;
+import java.util.Optional;
+import picocli.CommandLine.Mixin;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
@@ -34,6 +36,7 @@ import picocli.CommandLine.Parameters;
         description = "Find out where a message is.")
 public final class MessageCommands extends CommandGroup {
     private static final int PREVIEW_BYTES_MAX = 200;
+    private static final int TRACED_BYTES_MAX = 16 << 10;
 
     public static CommandLine commandLine(Console console) {
         return new CommandLine(new MessageCommands()).addSubcommand(new Trace(console));
@@ -66,6 +69,9 @@ public final class MessageCommands extends CommandGroup {
         @Option(names = "--json", description = "Print JSON instead of text.")
         private boolean json;
 
+        @Mixin
+        private final RawOption raw = new RawOption();
+
         Trace(Console console) {
             super(console);
         }
@@ -87,10 +93,13 @@ public final class MessageCommands extends CommandGroup {
                     : client.admin()
                             .traceMessage(
                                     new TopicPartition(topic, number.orElseThrow()), Objects.requireNonNull(offset));
+            // Truncated data is not decoded, because a part of a Protobuf message can look complete.
+            RecordDecoder all = raw.decoder(client, console);
+            RecordDecoder decoder = data -> data != null && data.size() >= TRACED_BYTES_MAX ? Optional.empty() : all.decode(data);
             if (json) {
-                console.print(Json.line(out -> write(out, trace)));
+                console.print(Json.line(out -> write(out, trace, decoder)));
             } else {
-                trace.message().ifPresent(message -> console.print(text(trace, message)));
+                trace.message().ifPresent(message -> console.print(text(trace, message, decoder)));
             }
             console.warn(trace.warnings());
             if (trace.message().isEmpty()) {
@@ -99,7 +108,7 @@ public final class MessageCommands extends CommandGroup {
         }
     }
 
-    private static String text(MessageTrace trace, MessageTrace.Message message) {
+    private static String text(MessageTrace trace, MessageTrace.Message message, RecordDecoder decoder) {
         ConsumerRecord record = message.record();
         String replicas = trace.replicas().stream()
                 .map(replica -> "broker " + replica.brokerId() + (replica.leader() ? " (leader) " : " ")
@@ -110,8 +119,8 @@ public final class MessageCommands extends CommandGroup {
                         record.topic() + ", partition " + record.partition() + ", offset " + record.offset())
                 .row("Timestamp:", Instant.ofEpochMilli(record.timestampMillis()))
                 .row("Raft term:", message.term())
-                .row("Key:", preview(record.key()))
-                .row("Value:", preview(record.value()) + " (" + Text.count(message.valueBytes(), "byte", "bytes") + ")")
+                .row("Key:", preview(decoder.display(record.key())))
+                .row("Value:", preview(decoder.display(record.value())) + " (" + Text.count(message.valueBytes(), "byte", "bytes") + ")")
                 .row("Replicas:", replicas)
                 .row("Transaction:", words(message.transaction()));
         Table groups = new Table("GROUP", "TYPE", "STATE");
@@ -135,7 +144,7 @@ public final class MessageCommands extends CommandGroup {
         return Text.printable(bytes.slice(0, size).toUtf8()) + (size < bytes.size() ? "..." : "");
     }
 
-    private static void write(JsonGenerator out, MessageTrace trace) throws IOException {
+    private static void write(JsonGenerator out, MessageTrace trace, RecordDecoder decoder) throws IOException {
         out.writeStartObject();
         JsonObject.of("status", trace.status())
                 .with("summary", trace.summary())
@@ -147,7 +156,7 @@ public final class MessageCommands extends CommandGroup {
             ConsumerRecord record = message.record();
             out.writeObjectFieldStart("record");
             out.writeNumberField("timestampMillis", record.timestampMillis());
-            RecordFormat.writeContent(out, record.key(), record.value(), record.headers());
+            RecordFormat.writeContent(out, record.key(), record.value(), record.headers(), decoder);
             out.writeEndObject();
             JsonObject.of(message)
                     .without("record")

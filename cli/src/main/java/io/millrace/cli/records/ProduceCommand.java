@@ -1,4 +1,6 @@
 package io.millrace.cli.records;
+import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.cli.schema.SchemaCodec;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
@@ -58,6 +60,7 @@ import picocli.CommandLine.TypeConversionException;
             "  seq 1000 | millrace produce numbers",
             "  echo hello | millrace produce greetings --header source=shell",
             "  echo o-17 | millrace produce reminders --delay 10m",
+            "  millrace produce orders --file orders.jsonl --schema orders-value",
             "  millrace produce orders --file orders.tsv --key-separator '\\t'"
         })
 public final class ProduceCommand implements Callable<Integer> {
@@ -104,6 +107,14 @@ public final class ProduceCommand implements Callable<Integer> {
             description = "Read each line's key, value, headers and timestamp from JSON,"
                     + " as printed by 'log dump' and 'consume --format json'.")
     private boolean fromJson;
+
+    @Option(names = "--schema", paramLabel = "SUBJECT", description = "Encode JSON values with the latest schema of this subject.")
+    private @Nullable String subject;
+
+    @Option(names = "--message", paramLabel = "NAME", description = "Protobuf message of --schema. Default: the first.")
+    private String messageName = "";
+
+    private @Nullable SchemaCodec codec;
 
     @Nullable @Option(
             names = {"-p", "--partition"},
@@ -193,6 +204,7 @@ public final class ProduceCommand implements Callable<Integer> {
                         .withDeliveryTimeout(connection.timeout())
                         .withBlockMax(connection.timeout()))) {
             var unused = client.partitions(topic.name()); // fail on an unknown topic even if the input is empty
+            loadSchema(client);
             ShutdownHooks.run(() -> onShutdown(producer), () -> {
                 try {
                     sendUntilFailure(new LineReader(in, LINE_BYTES_MAX), separator, producer);
@@ -212,6 +224,7 @@ public final class ProduceCommand implements Callable<Integer> {
         try (MillraceClient client = connection.client(console);
                 InputStream in = open()) {
             var unused = client.partitions(topic.name());
+            loadSchema(client);
             ScheduledLines sender = new ScheduledLines(
                     batch -> time != null
                             ? client.scheduler().schedule(batch, time)
@@ -258,7 +271,31 @@ public final class ProduceCommand implements Callable<Integer> {
         return status;
     }
 
+    private void loadSchema(MillraceClient client) {
+        if (subject != null) {
+            int id = client.schemas().version(subject, SchemaAdmin.LATEST).id();
+            codec = new SchemaCodec(id, client.schemas().schema(id));
+        }
+    }
+
+    private Bytes encode(Bytes value, long lineNumber) {
+        try {
+            if (codec != null && !Bytes.utf8(value.toUtf8()).equals(value)) {
+                throw new CliException("it is not valid UTF-8");
+            }
+            return codec == null ? value : codec.encode(value.toUtf8(), messageName);
+        } catch (CliException e) {
+            throw new CliException("stopped at line " + lineNumber + ": " + e.getMessage());
+        }
+    }
+
     private void checkArguments() {
+        if (subject != null && fromJson) {
+            throw new ParameterException(spec.commandLine(), "--schema cannot be combined with --from-json");
+        }
+        if (subject == null && !messageName.isEmpty()) {
+            throw new ParameterException(spec.commandLine(), "--message needs --schema");
+        }
         if (delay != null && deliverAt != null) {
             throw new ParameterException(spec.commandLine(), "--delay and --deliver-at cannot be used together");
         }
@@ -356,7 +393,7 @@ public final class ProduceCommand implements Callable<Integer> {
         }
         ProducerRecord record = fromJson
                 ? JsonRecordParser.parse(topic.name(), line, lineNumber)
-                : ProducerRecord.of(topic.name(), key, value);
+                : ProducerRecord.of(topic.name(), key, encode(value, lineNumber));
         for (Header header : headers) {
             record = record.withHeader(header.key(), header.value());
         }

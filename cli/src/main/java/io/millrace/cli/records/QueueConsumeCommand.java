@@ -25,6 +25,9 @@ public final class QueueConsumeCommand extends ClientCommand {
     @Mixin
     private final TopicArgument topic = new TopicArgument();
 
+    @Mixin
+    private final RawOption raw = new RawOption();
+
     @Option(
             names = {"-g", "--group"},
             required = true,
@@ -62,7 +65,7 @@ public final class QueueConsumeCommand extends ClientCommand {
 
     @Override
     protected void run(MillraceClient client) {
-        RecordFormat output = RecordFormat.parse(format);
+        RecordFormat output = RecordFormat.parse(format, raw.decoder(client, console));
         try (QueueConsumer queue = client.queue(group, topic.name())) {
             ShutdownHooks.run(queue::close, () -> consume(queue, output));
         }

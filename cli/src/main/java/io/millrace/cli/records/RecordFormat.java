@@ -1,4 +1,6 @@
 package io.millrace.cli.records;
+import java.util.Optional;
+import io.millrace.schema.WireFormat;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
@@ -49,25 +51,25 @@ interface RecordFormat {
      *
      * @throws CliException if the text is neither
      */
-    static RecordFormat parse(String text) {
+    static RecordFormat parse(String text, RecordDecoder decoder) {
         return switch (text) {
-            case "value" -> template("%v\\n");
-            case "key-value" -> template("%k\\t%v\\n");
+            case "value" -> template("%v\\n", decoder);
+            case "key-value" -> template("%k\\t%v\\n", decoder);
             case "json" ->
                 (out, topic, partition, record) ->
-                        out.write(Json.line(json -> writeJson(json, topic, partition, record))
+                        out.write(Json.line(json -> writeJson(json, topic, partition, record, decoder))
                                 .getBytes(StandardCharsets.UTF_8));
             default -> {
                 if (text.indexOf('%') < 0) {
                     throw new CliException("invalid --format '" + text
                             + "': expected value, key-value, json or a template such as '%k=%v\\n'");
                 }
-                yield template(text);
+                yield template(text, decoder);
             }
         };
     }
 
-    private static RecordFormat template(String text) {
+    private static RecordFormat template(String text, RecordDecoder decoder) {
         List<RecordFormat> parts = new ArrayList<>();
         StringBuilder literal = new StringBuilder();
         int i = 0;
@@ -83,7 +85,7 @@ interface RecordFormat {
                 literal.append('%');
             } else {
                 addLiteral(parts, literal);
-                parts.add(directive(directive));
+                parts.add(directive(directive, decoder));
             }
         }
         addLiteral(parts, literal);
@@ -103,10 +105,10 @@ interface RecordFormat {
         }
     }
 
-    private static RecordFormat directive(char directive) {
+    private static RecordFormat directive(char directive, RecordDecoder decoder) {
         return switch (directive) {
-            case 'v', 's' -> (out, topic, partition, record) -> write(out, record.value());
-            case 'k' -> (out, topic, partition, record) -> write(out, record.key());
+            case 'v', 's' -> (out, topic, partition, record) -> write(out, decoder.display(record.value()));
+            case 'k' -> (out, topic, partition, record) -> write(out, decoder.display(record.key()));
             case 'o' -> (out, topic, partition, record) -> write(out, record.offset());
             case 'p' -> (out, topic, partition, record) -> write(out, partition);
             case 't' -> (out, topic, partition, record) -> write(out, topic);
@@ -148,28 +150,28 @@ interface RecordFormat {
         }
     }
 
-    private static void writeJson(JsonGenerator json, String topic, int partition, StoredRecord record)
+    private static void writeJson(JsonGenerator json, String topic, int partition, StoredRecord record, RecordDecoder decoder)
             throws IOException {
         json.writeStartObject();
         json.writeStringField("topic", topic);
         json.writeNumberField("partition", partition);
         json.writeNumberField("offset", record.offset());
         json.writeNumberField("timestampMillis", record.timestampMillis());
-        writeContent(json, record.key(), record.value(), record.headers());
+        writeContent(json, record.key(), record.value(), record.headers(), decoder);
         json.writeEndObject();
     }
 
     /** Writes the content of a record as fields of the current JSON object. */
-    static void writeContent(JsonGenerator json, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers)
+    static void writeContent(JsonGenerator json, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers, RecordDecoder decoder)
             throws IOException {
-        writeJson(json, "key", key);
-        writeJson(json, "value", value);
+        writeJson(json, "key", key, decoder);
+        writeJson(json, "value", value, decoder);
         if (!headers.isEmpty()) {
             json.writeArrayFieldStart("headers");
             for (Header header : headers) {
                 json.writeStartObject();
                 json.writeStringField("key", header.key());
-                writeJson(json, "value", header.value());
+                writeJson(json, "value", header.value(), RecordDecoder.RAW);
                 json.writeEndObject();
             }
             json.writeEndArray();
@@ -180,7 +182,14 @@ interface RecordFormat {
      * Writes valid UTF-8 as text. Other bytes are written in Base64 under a different field name, so that the two
      * cannot be confused.
      */
-    static void writeJson(JsonGenerator json, String name, @Nullable Bytes bytes) throws IOException {
+    static void writeJson(JsonGenerator json, String name, @Nullable Bytes bytes, RecordDecoder decoder) throws IOException {
+        // The original bytes follow the decoded form, so that 'produce --from-json' writes an exact copy.
+        Optional<String> decoded = decoder.decode(bytes);
+        if (decoded.isPresent()) {
+            json.writeNumberField(name + "SchemaId", WireFormat.schemaId(bytes));
+            json.writeFieldName(name + "Decoded");
+            json.writeRawValue(Bytes.utf8(decoded.get()).toUtf8()); // Jackson refuses unpaired surrogates.
+        }
         if (bytes == null) {
             json.writeNullField(name);
             return;

@@ -76,7 +76,7 @@ public final class ScheduledCommands extends CommandGroup {
 
         private static void writeAll(JsonGenerator out, List<ScheduledMessage> messages) throws IOException {
             out.writeStartObject();
-            Json.writeArray(out, "messages", messages, message -> write(out, message));
+            Json.writeArray(out, "messages", messages, message -> write(out, message, RecordDecoder.RAW));
             out.writeEndObject();
         }
     }
@@ -93,6 +93,9 @@ public final class ScheduledCommands extends CommandGroup {
         @Option(names = "--no-record", description = "Omit the record, which requires the right to read the topic.")
         private boolean noRecord;
 
+        @Mixin
+        private final RawOption raw = new RawOption();
+
         @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
 
@@ -102,18 +105,19 @@ public final class ScheduledCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
+            RecordDecoder decoder = raw.decoder(client, console);
             ScheduledMessage found = client.scheduler().describe(id, !noRecord);
             console.print(
                     json
-                            ? Json.line(out -> write(out, found))
+                            ? Json.line(out -> write(out, found, decoder))
                             : table(List.of(found))
-                                    + found.record().map(Show::text).orElse(""));
+                                    + found.record().map(it -> text(it, decoder)).orElse(""));
         }
 
-        private static String text(ProducerRecord record) {
-            StringBuilder text = new StringBuilder(line("Key", record.key()));
+        private static String text(ProducerRecord record, RecordDecoder decoder) {
+            StringBuilder text = new StringBuilder(line("Key", decoder.display(record.key())));
             record.headers().forEach(header -> text.append(line("Header " + header.key(), header.value())));
-            return text + line("Value", record.value());
+            return text + line("Value", decoder.display(record.value()));
         }
 
         private static String line(String label, @Nullable Bytes bytes) {
@@ -162,7 +166,7 @@ public final class ScheduledCommands extends CommandGroup {
         return table.toString();
     }
 
-    private static void write(JsonGenerator out, ScheduledMessage message) throws IOException {
+    private static void write(JsonGenerator out, ScheduledMessage message, RecordDecoder decoder) throws IOException {
         out.writeStartObject();
         JsonObject.of(message)
                 .rename("deliverAt", "deliverAtMillis")
@@ -172,7 +176,7 @@ public final class ScheduledCommands extends CommandGroup {
                 .writeFields(out);
         if (message.record().isPresent()) {
             ProducerRecord record = message.record().get();
-            RecordFormat.writeContent(out, record.key(), record.value(), record.headers());
+            RecordFormat.writeContent(out, record.key(), record.value(), record.headers(), decoder);
         }
         out.writeEndObject();
     }

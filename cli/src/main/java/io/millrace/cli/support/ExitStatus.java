@@ -11,5 +11,8 @@ public final class ExitStatus {
     /** The command line was invalid. */
     public static final int USAGE = 2;
 
+    /** {@code schema check} has found an incompatibility. */
+    public static final int INCOMPATIBLE = 3;
+
     private ExitStatus() {}
 }

@@ -1,0 +1,89 @@
+package io.millrace.cli.records;
+import java.util.LinkedHashMap;
+import io.millrace.cli.support.CliException;
+import io.millrace.client.common.MillraceException;
+import java.util.HashSet;
+import java.util.function.IntFunction;
+import java.util.Set;
+import io.millrace.protocol.Bytes;
+import io.millrace.cli.schema.SchemaCodec;
+import org.jspecify.annotations.Nullable;
+import java.util.function.Consumer;
+import java.util.Map;
+import io.millrace.client.admin.SchemaAdmin;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+import java.util.List;
+import io.millrace.schema.WireFormat;
+
+/**
+ * A decoder that loads schemas on demand. It warns only about the first failure. Not thread-safe.
+ *
+ * <p>Binary data such as a big-endian number can look like a new schema id in every record. Lookups therefore pause
+ * after many failures. They also pause while the registry is unavailable, because each would wait for its timeout.
+ */
+final class CachingDecoder implements RecordDecoder {
+    static final int SCHEMAS_MAX = 1_000;
+    static final int FAILURES_MAX = 100;
+    static final long RETRY_NANOS = 60_000_000_000L;
+    private static final int TEXT_BYTES_MAX = 4 << 20;
+
+    private final IntFunction<SchemaAdmin.Resolved> registry;
+    private final Consumer<List<String>> warnings;
+    private final LongSupplier nanoClock;
+    private final Map<Integer, SchemaCodec> codecs = new LinkedHashMap<>(16, 0.75f, true);
+    private final Set<Integer> failedIds = new HashSet<>();
+    private int textBytes;
+    private long failedNanos;
+    private boolean paused;
+    private boolean warned;
+
+    CachingDecoder(IntFunction<SchemaAdmin.Resolved> registry, Consumer<List<String>> warnings, LongSupplier nanos) {
+        this.registry = registry;
+        this.warnings = warnings;
+        this.nanoClock = nanos;
+    }
+
+    @Override
+    public Optional<String> decode(@Nullable Bytes data) {
+        int id = WireFormat.schemaId(data);
+        if (data == null || id == WireFormat.NO_ID) {
+            return Optional.empty();
+        }
+        try {
+            return Optional.ofNullable(codecs.get(id)).or(() -> load(id)).map(codec -> codec.decode(data));
+        } catch (MillraceException | CliException e) {
+            if (!warned) {
+                warned = true;
+                warnings.accept(List.of("cannot decode data with schema id " + id + ": " + e.getMessage()
+                        + ". Such data is printed unchanged; --raw turns decoding off"));
+            }
+            return Optional.empty();
+        }
+    }
+
+    private Optional<SchemaCodec> load(int id) {
+        if (nanoClock.getAsLong() - failedNanos >= RETRY_NANOS) {
+            failedIds.clear();
+            paused = false;
+        }
+        if (paused || failedIds.contains(id)) {
+            return Optional.empty();
+        }
+        try {
+            SchemaCodec codec = new SchemaCodec(id, registry.apply(id));
+            codecs.put(id, codec);
+            textBytes += codec.sizeBytes();
+            for (var oldest = codecs.values().iterator(); codecs.size() > SCHEMAS_MAX || textBytes > TEXT_BYTES_MAX; ) {
+                textBytes -= oldest.next().sizeBytes();
+                oldest.remove();
+            }
+            return Optional.of(codec);
+        } catch (MillraceException | CliException e) {
+            failedIds.add(id);
+            failedNanos = nanoClock.getAsLong();
+            paused = failedIds.size() >= FAILURES_MAX || (e instanceof MillraceException it && it.isRetriable());
+            throw e;
+        }
+    }
+}
