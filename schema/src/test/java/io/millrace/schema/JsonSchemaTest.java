@@ -37,9 +37,9 @@ class JsonSchemaTest {
     @ParameterizedTest
     @EnumSource(VersionFlag.class)
     void everyDraftChecksSchemasAndPayloads(VersionFlag draft) {
-        String text = "{'$schema':'" + draft.getId() + "','properties':{'a':{'items':{'type':'string'}}}}";
+        String text = "{'$schema':'" + draft.getId() + "','additionalProperties':true,'properties':{'a':{'items':{'type':'string'}}}}";
 
-        validate(schema(text), "{'a':['x']}");
+        validate(schema(text), "{'a':['x'],'b':1}");
         assertThatThrownBy(() -> validate(schema(text), "{'a':[1]}")).hasMessage("$.a[0]: integer found, string expected");
         assertThatThrownBy(() -> schema(text.replace("string", "text"))).hasMessageContaining("$.properties.a.items");
     }

@@ -1,4 +1,5 @@
 package io.millrace.schema.json;
+import com.networknt.schema.ValidatorTypeCode;
 import java.util.concurrent.ConcurrentHashMap;
 import java.nio.charset.StandardCharsets;
 import java.io.ByteArrayInputStream;
@@ -60,7 +61,7 @@ final class SchemaCompiler {
     private static final SchemaLocation BASE = SchemaLocation.of("https://schema.invalid/");
     private static final String METASCHEMA_RESOURCES = "classpath:draft(-0[467]|/2019-09|/2020-12)/(schema|meta/[a-z-]+)";
     /** Optional assertions, and networknt's extensions. */
-    private static final Set<String> IGNORED = Set.of("format", "contentEncoding", "contentMediaType", "readOnly", "writeOnly", "id", "notAllowed", "true");
+    private static final Set<String> IGNORED = Set.of("format", "contentEncoding", "contentMediaType", "readOnly", "writeOnly", "id", "notAllowed", "true", "false");
     /** The keywords whose subschemas apply to the same value. */
     private static final Set<String> IN_PLACE = Set.of("allOf", "anyOf", "oneOf", "if", "then", "else", "dependentSchemas", "dependencies");
 
@@ -202,7 +203,8 @@ final class SchemaCompiler {
         VersionFlag draft = iri.matches("https?://json-schema.org/schema#?") ? VersionFlag.V7 : VersionFlag.fromId(iri)
                 .orElseThrow(() -> new SchemaException("$schema " + iri + " is unknown; use a draft from 4 to 2020-12"));
         JsonMetaSchema dialect = JsonMetaSchema.builder(JsonSchemaFactory.checkVersion(draft).getInstance())
-                .unknownKeywordFactory((name, context) -> new MeteredKeyword(new AnnotationKeyword(name)))
+                .keywords(List.of(ValidatorTypeCode.TRUE, ValidatorTypeCode.FALSE)) // Draft 4 lacks them.
+.unknownKeywordFactory((name, context) -> new MeteredKeyword(new AnnotationKeyword(name)))
                 .build();
         dialect.getKeywords().replaceAll((name, keyword) -> new MeteredKeyword(keyword));
         return dialect;
@@ -226,7 +228,7 @@ final class SchemaCompiler {
             built.add(owner);
             try {
                 memory.spend(VALIDATOR_BYTES);
-                if (keyword instanceof AnnotationKeyword || IGNORED.contains(name) || (name.equals("false") && owner.getSchemaNode().isObject())) {
+                if (keyword instanceof AnnotationKeyword || (IGNORED.contains(name) && owner.getSchemaNode().isObject())) {
                     return null;
                 }
                 if (MeteredValidator.EQUALITY.contains(name)) {
