@@ -1,4 +1,6 @@
 package io.millrace.api;
+import io.millrace.api.produce.SchemaValidator;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.api.schema.SchemaApi;
 
@@ -129,6 +131,7 @@ public record Apis(
             GroupCoordinatorClient groups,
             TransactionCoordinatorClient transactions,
             SchemaCoordinatorClient schemas,
+            SchemaResolver schemaResolver,
             InspectionService inspection,
             IntPredicate alive,
             IntPredicate suspected,
@@ -152,6 +155,7 @@ public record Apis(
         RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
         LeaderHints leaders = new LeaderHints(
                 backend.leaders(), settings.brokerId(), backend.suspected(), backend.topics()::uncheckedMetadata);
+        SchemaValidator schemaValidator = new SchemaValidator(backend.schemaResolver());
         ProduceApi produce = new ProduceApi(
                 access,
                 backend.quotas().produce(),
@@ -169,7 +173,9 @@ public record Apis(
                 backend.producerIds(),
                 backend.transactions(),
                 timeouts,
-                errors);
+                errors,
+                schemaValidator,
+                executor);
         FetchApi fetch = new FetchApi(
                 access,
                 backend.quotas().fetch(),
@@ -181,6 +187,7 @@ public record Apis(
                 errors,
                 settings.partition().fetchBytesMax(),
                 backend.responseMemory(),
+                backend.schemaResolver(),
                 executor);
         TransactionalCommits commits = new TransactionalCommits(access, backend.groups(), backend.transactions());
         GroupApi groups = new GroupApi(
@@ -247,6 +254,7 @@ public record Apis(
                 backend.topics(),
                 new ShareCoordinatorClient(backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
                 backend.reader(),
+                backend.schemaResolver(),
                 leaders,
                 backend.quotas().fetch(),
                 timeouts,
@@ -270,7 +278,7 @@ public record Apis(
                         backend.quotas(),
                         backend.topics(),
                         new ScheduleValidator(
-                                backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax()),
+                                backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax(), schemaValidator),
                         backend.schedulers(),
                         timeouts),
                 groups,

@@ -87,6 +87,7 @@ final class ApiWiring {
                 coordinators.groups,
                 coordinators.transactions,
                 coordinators.schemas,
+                coordinators.schemaResolver,
                 node.inspection,
                 node.liveness::isAlive,
                 node::isSuspected,
@@ -197,5 +198,6 @@ final class ApiWiring {
         resources.metrics.registerGauges(sources);
         resources.metrics.registerTiering(node.tiering);
         resources.metrics.requests().observeFilterFailures(apis.fetch()::filterFailures);
+        resources.metrics.requests().observeSchemaRefusals(apis.produce()::schemaRefusals);
     }
 }

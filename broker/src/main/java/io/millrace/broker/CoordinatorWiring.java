@@ -1,4 +1,5 @@
 package io.millrace.broker;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.schema.SchemaCoordinator;
 import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 
@@ -59,6 +60,7 @@ final class CoordinatorWiring {
     final TransactionCoordinatorClient transactions;
     final SchedulerClient schedulers;
     final SchemaCoordinatorClient schemas;
+    final SchemaResolver schemaResolver;
     final PartitionReader reader;
     final RouteCoordinator routes;
     final BackgroundWorkMonitoring backgroundWork;
@@ -100,15 +102,18 @@ final class CoordinatorWiring {
         this.schedulers = new SchedulerClient(metadata, node.gateway, node.controllerClient, payloads);
 
         this.schemas = new SchemaCoordinatorClient(metadata, node.metadataReader::read, node.gateway, node.controllerClient);
+        this.schemaResolver = new SchemaResolver(schemas);
         this.routes = newRouteCoordinator();
         List<CoordinatorType<?, ?, ?>> types = List.of(
                 newGroupCoordinator(), newTransactionCoordinator(), newShareCoordinator(), newScheduler(), routes, newSchemaCoordinator());
         this.manager = context.spawn(
                 CoordinatorManager.create(node.leaderDirectory, types, runtimeSettings()), "coordinators");
         startOrphanCheck(context);
+        repeat(context, "schema-refresh", SchemaResolver.REFRESH_INTERVAL, schemaResolver::refresh);
 
         CapacityRegistry registry = resources.metrics.capacities();
         registry.register(reader::usage);
+        schemaResolver.backlogs().forEach(backlog -> registry.register(backlog::usage));
         registry.register(producer::usage);
         registry.register(() ->
                 schedulers.usage(node.metadata.current(), settings.scheduling().pendingMax()));
@@ -161,7 +166,7 @@ final class CoordinatorWiring {
         ShareMeters meters = resources.metrics.shares();
         ShareCoordinator coordinator = new ShareCoordinator(
                 ShareLimits.DEFAULT, settings.brokerId(), node.clocks::agreedMillis, meters::record);
-        coordinator.connect(metadata, reader, producer, node.controllerClient, access);
+        coordinator.connect(metadata, reader, schemaResolver, producer, node.controllerClient, access);
         meters.registerGauges(coordinator);
         return coordinator;
     }
@@ -198,7 +203,7 @@ final class CoordinatorWiring {
         DeadLetterTopics deadLetters = new DeadLetterTopics(metadata, node.controllerClient);
         RouteCoordinator coordinator = new RouteCoordinator();
         coordinator.connect(new RouteWorker(
-                reader, producer, deadLetters, access, error -> error.describe().message()));
+                reader, schemaResolver, producer, deadLetters, access, error -> error.describe().message()));
         resources.metrics.registerRoutes(coordinator);
         return coordinator;
     }
@@ -218,15 +223,18 @@ final class CoordinatorWiring {
                 groups,
                 node.clocks::latestMillis,
                 resources.metrics.transactions().orphanCounter());
-        Duration interval = settings.transactions().orphanCheckInterval();
+        repeat(context, "orphaned-transactions", settings.transactions().orphanCheckInterval(), resolver::check);
+    }
+
+    private static void repeat(ActorContext<?> context, String name, Duration interval, Runnable task) {
         context.spawn(
                 Behaviors.<Runnable>withTimers(timers -> {
-                    timers.startTimerWithFixedDelay(resolver::check, interval);
+                    timers.startTimerWithFixedDelay(task, interval);
                     return Behaviors.receiveMessage(check -> {
                         check.run();
                         return Behaviors.same();
                     });
                 }),
-                "orphaned-transactions");
+                name);
     }
 }

@@ -1,4 +1,5 @@
 package io.millrace.api.fetch;
+import io.millrace.coordinator.schema.SchemaResolver;
 
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
@@ -83,7 +84,7 @@ public final class FetchApi {
     private final int bytesMax;
     private final ResponseMemoryPool responseMemory;
     private final ReadableEnds ends;
-    private final ReadFilters filters = new ReadFilters();
+    private final ReadFilters filters;
     private final Capacity subscriptions =
             new Capacity("subscribed_partitions", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SUBSCRIPTION);
     /** The executor for work that must not block the router's thread, which serves many requests. */
@@ -105,6 +106,7 @@ public final class FetchApi {
             ExceptionMapper exceptionMapper,
             int bytesMax,
             ResponseMemoryPool responseMemory,
+            SchemaResolver schemas,
             Executor executor) {
         this.access = access;
         this.quota = quota;
@@ -117,6 +119,7 @@ public final class FetchApi {
         this.bytesMax = bytesMax;
         this.responseMemory = responseMemory;
         this.ends = new ReadableEnds(gateway);
+        this.filters = new ReadFilters(schemas);
         this.executor = executor;
     }
 

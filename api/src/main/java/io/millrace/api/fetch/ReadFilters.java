@@ -1,4 +1,6 @@
 package io.millrace.api.fetch;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.coordinator.filter.FilterScan;
@@ -24,6 +26,7 @@ final class ReadFilters {
     private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors());
     private static final int WAITING_MAX = 4_096;
 
+    private final SchemaResolver schemas;
     private final LongAdder failures = new LongAdder();
     private final WorkBacklog waiting = new WorkBacklog("filtered_reads", WAITING_MAX);
     private final Executor threads = new FairExecutor("filter", THREADS);
@@ -37,6 +40,10 @@ final class ReadFilters {
             task.run();
         });
     };
+
+    ReadFilters(SchemaResolver schemas) {
+        this.schemas = schemas;
+    }
 
     CapacityUsage usage() {
         return waiting.usage();
@@ -79,7 +86,7 @@ final class ReadFilters {
             skippedBytes = 0;
             return read.thenCompose(fetched -> {
                 reservation.resize(fetched.batches().sizeBytes()); // for the time in the queue
-                return CompletableFuture.supplyAsync(() -> filter(fetched, offset), executor);
+                return CompletableFuture.supplyAsync(() -> schemas.run(() -> 0, lookup -> filter(fetched, offset, lookup)), executor).thenCompose(filtered -> filtered);
             });
         }
 
@@ -97,11 +104,11 @@ final class ReadFilters {
             return RecordFilter.compile(expression);
         }
 
-        private PartitionReply.Fetched filter(PartitionReply.Fetched fetched, long offset) {
-            FilterScan scan = compile().scan();
+        private PartitionReply.Fetched filter(PartitionReply.Fetched fetched, long offset, SchemaLookup lookup) {
+            FilterScan scan = compile().scan(lookup);
             SliceFilter filter = new SliceFilter(scan, offset);
             LogSlice kept = filter.apply(fetched.batches());
-            failures.add(scan.failures());
+            failures.add(lookup.hasPending() ? 0 : scan.failures());
             skippedBytes = Math.max(0, filter.storedBytes() - kept.sizeBytes());
             return new PartitionReply.Fetched(
                     fetched.requestId(),

@@ -32,21 +32,26 @@ final class SliceFilter {
 
     LogSlice apply(LogSlice slice) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        Iterator<RecordBatch> batches = slice.batches().iterator();
-        boolean continues = batches.hasNext();
-        while (continues) {
+        RecordBatch last = null;
+        for (Iterator<RecordBatch> batches = slice.batches().iterator(); batches.hasNext() && !isExhausted(); ) {
             RecordBatch batch = batches.next();
             storedBytes += batch.sizeInBytes();
             RecordBatch kept = batch.isControl() ? batch : RecordBatchFilter.retain(batch, this::keeps);
-            if (stopOffset < kept.nextOffset()) {
-                kept = RecordBatchFilter.endBefore(kept, stopOffset);
-            }
-            continues = batches.hasNext() && !isExhausted();
-            if (kept.recordCount() > 0 || !continues) {
-                out.write(kept.bytes().unsafeArray(), kept.bytes().unsafeOffset(), kept.sizeInBytes());
+            if (stopOffset > kept.baseOffset()) {
+                last = stopOffset < kept.nextOffset() ? RecordBatchFilter.endBefore(kept, stopOffset) : kept;
+                if (last.recordCount() > 0) {
+                    write(last, out);
+                }
             }
         }
+        if (last != null && last.recordCount() == 0) {
+            write(last, out);
+        }
         return LogSlice.of(Payload.wrap(out.toByteArray()));
+    }
+
+    private static void write(RecordBatch batch, ByteArrayOutputStream out) {
+        out.write(batch.bytes().unsafeArray(), batch.bytes().unsafeOffset(), batch.sizeInBytes());
     }
 
     /** Returns the stored size of the batches that were examined. */
@@ -63,10 +68,14 @@ final class SliceFilter {
             return false;
         }
         decodedBytes += record.sizeInBytes() + RecordLimits.headerOverheadBytes(record.headerCount());
-        return scan.test(record.toRecord()) == RecordFilter.Result.MATCH;
+        RecordFilter.Result result = scan.test(record.toRecord());
+        if (result == RecordFilter.Result.DEFERRED) {
+            stopOffset = record.offset();
+        }
+        return result == RecordFilter.Result.MATCH;
     }
 
     private boolean isExhausted() {
-        return scan.isExhausted() || decodedBytes >= DECODED_BYTES_MAX;
+        return scan.isExhausted() || decodedBytes >= DECODED_BYTES_MAX || stopOffset != Long.MAX_VALUE;
     }
 }

@@ -31,6 +31,7 @@ public final class RequestMeters implements RequestListener {
     private final LongAdder followerFetchBytes = new LongAdder();
     private final LongAdder denials = new LongAdder();
     private volatile LongSupplier filterFailures = () -> 0;
+    private volatile LongSupplier schemaRefusals = () -> 0;
     private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
 
     RequestMeters(MeterRegistry registry, TopicMeters topics) {
@@ -61,6 +62,9 @@ public final class RequestMeters implements RequestListener {
         FunctionCounter.builder("millrace.filter.failures", this, meters -> meters.filterFailures.getAsLong())
                 .description("Times that a record was skipped because a consumer's filter failed on it.")
                 .register(registry);
+        FunctionCounter.builder("millrace.schema.rejected.records", this, meters -> meters.schemaRefusals.getAsLong())
+                .description("Records that failed the schema validation of their topic.")
+                .register(registry);
         FunctionCounter.builder("millrace.authorization.denials", denials, LongAdder::sum)
                 .description("Requests and parts of requests that were denied. Excludes entries omitted from listings.")
                 .register(registry);
@@ -83,6 +87,10 @@ public final class RequestMeters implements RequestListener {
 
     public void observeFilterFailures(LongSupplier count) {
         filterFailures = count;
+    }
+
+    public void observeSchemaRefusals(LongSupplier count) {
+        schemaRefusals = count;
     }
 
     public void recordConnectionOverQuota() {

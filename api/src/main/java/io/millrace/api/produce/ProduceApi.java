@@ -1,4 +1,6 @@
 package io.millrace.api.produce;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.Executor;
 
 import io.millrace.api.memory.OutboundResponse;
 import io.millrace.api.memory.RequestMemoryPool;
@@ -55,9 +57,14 @@ public final class ProduceApi {
      */
     private static final long ACCOUNTED_BYTES_MIN = 1 << 10;
 
+    /** The limit on {@link WriteContext#requestWork}. The client sends the remaining partitions again. */
+    private static final long REQUEST_WORK_MAX = 128 << 20;
+
     private final AccessControl access;
     private final RateQuota quota;
     private final ProduceValidator validator;
+    private final SchemaValidator schemas;
+    private final Executor executor;
     private final TopicLookup topics;
     private final PartitionGateway gateway;
     private final RequestMemoryPool pending;
@@ -85,7 +92,9 @@ public final class ProduceApi {
             ProducerIdManager producerIds,
             TransactionCoordinatorClient transactions,
             RequestTimeouts timeouts,
-            ExceptionMapper exceptionMapper) {
+            ExceptionMapper exceptionMapper,
+            SchemaValidator schemas,
+            Executor executor) {
         this.access = access;
         this.quota = quota;
         this.validator = validator;
@@ -98,6 +107,13 @@ public final class ProduceApi {
         this.transactions = transactions;
         this.timeouts = timeouts;
         this.exceptionMapper = exceptionMapper;
+        this.schemas = schemas;
+        this.executor = executor;
+    }
+
+    /** Returns the number of records that schema validation has refused. */
+    public long schemaRefusals() {
+        return schemas.refusals();
     }
 
     /** Starts a sequence of writes, such as a stream or a connection. The caller must close the context. */
@@ -265,14 +281,53 @@ public final class ProduceApi {
             SequencePolicy policy,
             Optional<TransactionalWrite> transaction) {
         boolean asLeader = policy != SequencePolicy.STRICT;
-        if (asLeader) {
-            context.checkDecompressed();
-        }
         boolean trustedImport = request.getPreserveOffsets() && access.isSuperUser(context.caller());
-        ProduceValidator.ValidatedProduce accepted = validator.validate(
-                request,
-                new ProduceValidator.Options(
-                        asLeader, transaction.isPresent(), trustedImport, context::onDecompressed));
+        AtomicLong work = context.requestWork();
+        var write = new WriteSequencer.Write<ProduceValidator.ValidatedProduce, ProduceResponse>() {
+            @Override
+            public CompletableFuture<ProduceValidator.ValidatedProduce> validate() {
+                if (asLeader && work.get() >= REQUEST_WORK_MAX) {
+                    throw new ApiError.Overloaded("the request has too many bytes to decompress or validate", REQUEST_WORK_MAX).asException();
+                }
+                return schemas.run(() -> ThrottledWrite.heapBytes(request), rules -> {
+                    try {
+                        return validator.validate(request, new ProduceValidator.Options(
+                                asLeader, transaction.isPresent(), trustedImport, work::addAndGet, rules));
+                    } finally {
+                        work.addAndGet(rules.work());
+                    }
+                });
+            }
+
+            @Override
+            public Runnable hold() {
+                return context.hold(request);
+            }
+
+            @Override
+            public void checkAfterWait() {
+                if (context.isClosed() || gateway.nowMillis() >= deadlineMillis) {
+                    throw new ApiError.RequestTimedOut().asException();
+                }
+                authorize(request, transaction, context.caller());
+            }
+
+            @Override
+            public CompletionStage<ProduceResponse> send(ProduceValidator.ValidatedProduce accepted) {
+                return dispatch(accepted, deadlineMillis, context, reservation, policy, transaction);
+            }
+        };
+        return context.sequencer().submit(request.getTopic(), write, executor);
+    }
+
+    private CompletionStage<ProduceResponse> dispatch(
+            ProduceValidator.ValidatedProduce accepted,
+            long deadlineMillis,
+            WriteContext context,
+            ResponseMemoryPool.Reservation reservation,
+            SequencePolicy policy,
+            Optional<TransactionalWrite> transaction) {
+        boolean asLeader = policy != SequencePolicy.STRICT;
         reserveIfLarge(reservation, accepted.responseBytesMax());
         PartitionRequest.Produce produce = accepted.produce();
         if (produce == null) {

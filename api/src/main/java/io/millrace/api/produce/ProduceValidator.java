@@ -1,4 +1,5 @@
 package io.millrace.api.produce;
+import io.millrace.coordinator.schema.SchemaLookup;
 
 import com.google.protobuf.ByteString;
 import io.millrace.api.metadata.TopicLookup;
@@ -122,7 +123,7 @@ public final class ProduceValidator {
      * @param trustedImport whether a super user imports it. A backup can have records from before {@link RecordLimits}.
      * @param onDecompressed gets an upper bound on the decompressed bytes of each batch
      */
-    record Options(boolean kafkaClient, boolean transactional, boolean trustedImport, IntConsumer onDecompressed) {}
+    record Options(boolean kafkaClient, boolean transactional, boolean trustedImport, IntConsumer onDecompressed, SchemaRules schemas) {}
 
     /**
      * Validates all messages, and continues after an invalid one.
@@ -130,7 +131,7 @@ public final class ProduceValidator {
      * @throws io.millrace.node.error.ApiException if the request is rejected
      */
     ValidatedProduce validate(ProduceRequest request) {
-        return validate(request, new Options(false, request.hasTransaction(), false, bytes -> {}));
+        return validate(request, new Options(false, request.hasTransaction(), false, bytes -> {}, new SchemaRules(SchemaLookup.none())));
     }
 
     ValidatedProduce validate(ProduceRequest request, Options options) {
@@ -145,8 +146,9 @@ public final class ProduceValidator {
         if (request.getPreserveOffsets()) {
             return validateImport(topic, settings, request, options.trustedImport());
         }
+        options.schemas().configure(topic.name(), settings);
         return switch (request.getPayloadCase()) {
-            case RECORDS -> validateRecords(topic, settings, request);
+            case RECORDS -> validateRecords(topic, settings, request, options.schemas());
             case RECORD_BATCHES -> validateBatches(topic, settings, request, options);
             case PAYLOAD_NOT_SET -> throw new ApiError.EmptyBatch().asException();
         };
@@ -166,6 +168,7 @@ public final class ProduceValidator {
             PartitionTarget target,
             ProduceRequest request,
             ValidationResults messages,
+            SchemaRules schemas,
             long plainBytes,
             Supplier<Bytes> valid) {
         if (!isPartial(request)) {
@@ -173,7 +176,7 @@ public final class ProduceValidator {
         }
         PartitionRequest.Produce produce = null;
         Optional<ProducerIdentity> producer = Optional.empty();
-        if (messages.recordCount() > 0) {
+        if (messages.recordCount() > 0 && !schemas.hasPending()) {
             Bytes bytes = valid.get();
             Payload batches = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
             Payload hashes = Payload.EMPTY;
@@ -206,7 +209,7 @@ public final class ProduceValidator {
 
     // Plain records.
 
-    private ValidatedProduce validateRecords(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
+    private ValidatedProduce validateRecords(TopicMetadata topic, TopicSettings settings, ProduceRequest request, SchemaRules schemas) {
         List<Record> records = request.getRecords().getRecordsList();
         if (records.isEmpty()) {
             throw new ApiError.EmptyBatch().asException();
@@ -221,7 +224,7 @@ public final class ProduceValidator {
         }
         ValidationResults messages = new ValidationResults();
         int largest = messageBytesMax(settings);
-        RecordRules rules = new RecordRules(settings, now);
+        RecordRules rules = new RecordRules(settings, now, schemas);
         boolean usesLogAppendTime = settings.usesLogAppendTime();
         for (int i = 0; i < records.size(); i++) {
             Record record = records.get(i);
@@ -233,10 +236,10 @@ public final class ProduceValidator {
             if (problem.isPresent()) {
                 messages.addInvalid(problem.get());
             } else {
-                append(builder, record, i, timestamp, largest, messages);
+                append(builder, record, i, timestamp, largest, schemas, messages);
             }
         }
-        return buildResult(settings, target, request, messages, builder.sizeInBytes(), () -> {
+        return buildResult(settings, target, request, messages, schemas, builder.sizeInBytes(), () -> {
             Bytes built =
                     builder.build(settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression());
             if (usesLogAppendTime) {
@@ -256,14 +259,16 @@ public final class ProduceValidator {
             int index,
             long timestamp,
             int largest,
+            SchemaRules schemas,
             ValidationResults messages) {
         Bytes key = record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null;
         Bytes value = record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null;
         List<Header> headers = RecordRules.headersOf(record);
-        Optional<ApiError> tooLarge =
-                tooLarge(index, RecordBatchBuilder.sizeOfBatchOf(key, value, headers), headers.size(), largest);
-        if (tooLarge.isPresent()) {
-            messages.addInvalid(tooLarge.get());
+        Optional<ApiError> problem =
+                tooLarge(index, RecordBatchBuilder.sizeOfBatchOf(key, value, headers), headers.size(), largest)
+                        .or(() -> schemas.check(key, value));
+        if (problem.isPresent()) {
+            messages.addInvalid(problem.get());
             return;
         }
         if (!builder.tryAppend(timestamp, key, value, headers)) {
@@ -380,7 +385,7 @@ public final class ProduceValidator {
                 options,
                 batch -> checkTransaction(batch, request, options.transactional()));
         return buildResult(
-                settings, target, request, messages, valid.plainBytes(), () -> concatenated(batches, valid.batches()));
+                settings, target, request, messages, options.schemas(), valid.plainBytes(), () -> concatenated(batches, valid.batches()));
     }
 
     /**
@@ -404,8 +409,8 @@ public final class ProduceValidator {
         List<RecordBatch> valid = new ArrayList<>();
         long plainBytes = 0;
         long now = wallClockMillis.getAsLong();
-        RecordRules rules = new RecordRules(settings, now);
-
+        RecordRules rules = new RecordRules(settings, now, options.schemas());
+        List<RecordBatch> stamped = new ArrayList<>();
         int decompressedBytesLeft = decompressedBytesMax;
 
         try {
@@ -434,15 +439,19 @@ public final class ProduceValidator {
                     messages.addInvalid(problem.get());
                 } else {
                     // Retention would treat records without a timestamp as expired.
-                    if (settings.usesLogAppendTime() || batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
-                        batch.setLogAppendTime(now);
+                    boolean stamps = settings.usesLogAppendTime() || batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP;
+                    if (stamps) {
+                        stamped.add(batch);
                     }
-                    messages.addValid(batch.recordCount(), batch.maxTimestampMillis());
+                    messages.addValid(batch.recordCount(), stamps ? now : batch.maxTimestampMillis());
                     valid.add(batch);
                 }
             }
         } catch (CorruptRecordBatchException e) {
             throw corrupt(e).asException();
+        }
+        if (!options.schemas().hasPending()) {
+            stamped.forEach(batch -> batch.setLogAppendTime(now));
         }
         return new ValidBatches(valid, plainBytes);
     }

@@ -17,13 +17,15 @@ import java.util.Optional;
 public final class RecordRules {
     private static final int LATER_ERRORS_MAX = 1_000;
 
+    private final SchemaRules schemas;
     private final long nowMillis;
     private final boolean requiresKey;
     private final long aheadMillisMax;
     private final long behindMillisMax;
     private int errors;
 
-    RecordRules(TopicSettings settings, long nowMillis) {
+    RecordRules(TopicSettings settings, long nowMillis, SchemaRules schemas) {
+        this.schemas = schemas;
         this.nowMillis = nowMillis;
         this.requiresKey = settings.isCompacted();
         // The limits do not apply to timestamps that the broker replaces.
@@ -48,11 +50,11 @@ public final class RecordRules {
     /** Returns the error for the invalid records of a batch. Decodes the records only if a rule requires it. */
     Optional<ApiError> check(RecordBatch batch, int decompressedBytesMax) {
         boolean isAhead = isTooFarAhead(batch.maxTimestampMillis());
-        if (isAhead || requiresKey || behindMillisMax != TopicSettings.NO_LIMIT) {
+        if (isAhead || requiresKey || schemas.isEnabled() || behindMillisMax != TopicSettings.NO_LIMIT) {
             RecordCursor records = batch.cursor(decompressedBytesMax);
             List<ApiError.InvalidRecord> invalid = new ArrayList<>();
             for (int i = 0; (invalid.isEmpty() || errors <= LATER_ERRORS_MAX) && records.next(); i++) {
-                Optional<ApiError> found = check(records.key() != null, records.timestampMillis());
+                Optional<ApiError> found = check(records.key() != null, records.timestampMillis()).or(() -> schemas.check(records.key(), records.value()));
                 if (found.isPresent()) {
                     invalid.add(new ApiError.InvalidRecord(i, found.get()));
                     errors++;

@@ -75,7 +75,7 @@ final class ThrottledWrite {
         });
     }
 
-    private static long heapBytes(ProduceRequest request) {
+    static long heapBytes(ProduceRequest request) {
         long objects = 0;
         for (Record record : request.getRecords().getRecordsList()) {
             objects += 1 + record.getHeadersCount();

@@ -1,4 +1,5 @@
 package io.millrace.api.produce;
+import io.millrace.protocol.v1.ProduceRequest;
 
 import io.millrace.api.memory.RequestMemoryPool;
 import io.millrace.api.memory.ResponseMemoryPool;
@@ -22,9 +23,8 @@ import java.util.function.Supplier;
 
 /** The writes of one client call. It keeps them within the connection's request and response memory. Thread-safe. */
 public final class WriteContext {
-    private static final long DECOMPRESSED_BYTES_MAX = 128 << 20;
-
-    private final AtomicLong decompressedBytes = new AtomicLong();
+    private volatile AtomicLong requestWork = new AtomicLong();
+    private final WriteSequencer sequencer = new WriteSequencer();
     private final RequestContext caller;
     private final PartitionGateway gateway;
     private final RequestMemoryPool pending;
@@ -54,21 +54,28 @@ public final class WriteContext {
         return caller;
     }
 
-    /** Starts a Kafka request, whose partitions share one limit on decompression. */
+    /** Starts a Kafka request, whose partitions share one limit on decompression and schema validation. */
     public void startRequest() {
-        decompressedBytes.set(0);
+        requestWork = new AtomicLong();
     }
 
-    void onDecompressed(int bytes) {
-        decompressedBytes.addAndGet(bytes);
+    /** Returns the decompressed bytes and the validation work of the current Kafka request. */
+    AtomicLong requestWork() {
+        return requestWork;
     }
 
-    /** Throws a retriable error at the limit, so that the client sends the remaining partitions again. */
-    void checkDecompressed() {
-        if (decompressedBytes.get() >= DECOMPRESSED_BYTES_MAX) {
-            throw new ApiError.Overloaded("the request has too many bytes to decompress", DECOMPRESSED_BYTES_MAX)
-                    .asException();
-        }
+    WriteSequencer sequencer() {
+        return sequencer;
+    }
+
+    /** Counts a request that waits for its validation against the limits, until the returned action runs. */
+    Runnable hold(ProduceRequest request) {
+        int bytes = request.getSerializedSize();
+        Runnable stopWaiting = reserveWaiting(Math.toIntExact(ThrottledWrite.heapBytes(request)), bytes);
+        return () -> {
+            stopWaiting.run();
+            pending.release(responseMemory.connection(), bytes);
+        };
     }
 
     /** Records that the listener has refused a batch itself, with an error that its producer retries. */
@@ -123,13 +130,7 @@ public final class WriteContext {
             ProducerIdentity producer,
             Supplier<CompletionStage<Long>> coordinator) {
         int bytes = produce.sizeBytes();
-        Runnable stopWaiting = gateway.hold(bytes);
-        try {
-            pending.reserve(responseMemory.connection(), bytes);
-        } catch (ApiException full) {
-            stopWaiting.run();
-            throw full;
-        }
+        Runnable stopWaiting = reserveWaiting(bytes, bytes);
         return transactionNumbers
                 .write(new TransactionNumbers.Key(transaction, target.key()), producer, coordinator, number -> {
                     stopWaiting.run();
@@ -145,6 +146,18 @@ public final class WriteContext {
                     stopWaiting.run();
                     pending.release(responseMemory.connection(), bytes);
                 });
+    }
+
+    /** Returns the action that releases the broker's bytes. The caller releases those of the connection. */
+    private Runnable reserveWaiting(int brokerBytes, int connectionBytes) {
+        Runnable stopWaiting = gateway.hold(brokerBytes);
+        try {
+            pending.reserve(responseMemory.connection(), connectionBytes);
+        } catch (ApiException full) {
+            stopWaiting.run();
+            throw full;
+        }
+        return stopWaiting;
     }
 
     private CompletionStage<PartitionReply> dispatch(

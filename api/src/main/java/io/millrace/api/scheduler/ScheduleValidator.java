@@ -1,4 +1,7 @@
 package io.millrace.api.scheduler;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import io.millrace.api.produce.SchemaValidator;
 
 import static io.millrace.api.group.GroupRequestValidator.check;
 
@@ -42,11 +45,13 @@ public final class ScheduleValidator {
     private static final int CHECK_INTERVAL_MILLIS_MAX = 24 * 60 * 60 * 1_000;
 
     private final TopicLookup topics;
+    private final SchemaValidator schemas;
     private final IntSupplier messageBytesMax;
     private final int requestBytesMax;
     private final TopicSettingsCache parsedSettings = new TopicSettingsCache();
 
-    public ScheduleValidator(TopicLookup topics, IntSupplier messageBytesMax, int requestBytesMax) {
+    public ScheduleValidator(TopicLookup topics, IntSupplier messageBytesMax, int requestBytesMax, SchemaValidator schemas) {
+        this.schemas = schemas;
         this.topics = topics;
         this.messageBytesMax = messageBytesMax;
         this.requestBytesMax = requestBytesMax;
@@ -56,6 +61,21 @@ public final class ScheduleValidator {
         TopicSettings settings = parsedSettings.of(topic);
         int bytesMax = settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
         return validate(topic, settings, messages, bytesMax, RecordLimits.HEADERS_MAX);
+    }
+
+    /** Applies the topic's schema validation. The delivery does not repeat it. */
+    CompletionStage<?> checkSchemas(TopicMetadata topic, List<Submission> messages) {
+        return schemas.run(() -> messages.stream().mapToLong(it -> it.message().getSizeBytes()).sum(), rules -> {
+            rules.configure(topic.name(), parsedSettings.of(topic));
+            for (int i = 0; i < messages.size(); i++) {
+                StoredRecord record = messages.get(i).record();
+                Optional<ApiError> problem = rules.check(record.key(), record.value());
+                if (problem.isPresent()) {
+                    throw new ApiError.InvalidRecord(i, problem.get()).asException();
+                }
+            }
+            return messages;
+        });
     }
 
     /** Ignores the limits and the topic's rules, which may have changed since the message was accepted. */

@@ -1,5 +1,6 @@
 package io.millrace.api.scheduler;
 
+import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
 import static io.millrace.coordinator.scheduler.state.IndexEntries.isFinished;
 
 import io.millrace.api.group.GroupRequestValidator;
@@ -91,8 +92,7 @@ public final class SchedulerApi {
         List<Submission> messages = validator.validate(topic, request.getMessagesList());
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
-        return schedulers
-                .store(topic, key, messages, Optional.empty(), access.owner(caller), timeouts.timeoutMillis(caller))
+        return store(topic, key, messages, Optional.empty(), caller)
                 .thenApply(stored -> {
                     ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
                     long id = stored.getFirstId();
@@ -119,8 +119,7 @@ public final class SchedulerApi {
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
         // The message is looked up, because a check may have decided it if this request is a retry.
-        return schedulers
-                .store(topic, key, messages, Optional.of(half), access.owner(caller), timeouts.timeoutMillis(caller))
+        return store(topic, key, messages, Optional.of(half), caller)
                 .thenCompose(stored -> call(topic, stored.getFirstId(), SchedulerCommand.Builder::setDescribe, caller))
                 .thenApply(entry -> message(topic, entry).build());
     }
@@ -343,5 +342,11 @@ public final class SchedulerApi {
             Optional.ofNullable(header.value()).map(ByteStrings::wrap).ifPresent(added::setValue);
         }
         return record.build();
+    }
+
+    private CompletionStage<Request> store(
+            TopicMetadata topic, UUID key, List<Submission> messages, Optional<Half> half, RequestContext caller) {
+        return validator.checkSchemas(topic, messages).thenCompose(valid ->
+                schedulers.store(topic, key, messages, half, access.owner(caller), timeouts.timeoutMillis(caller)));
     }
 }

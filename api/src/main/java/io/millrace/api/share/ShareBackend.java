@@ -1,4 +1,5 @@
 package io.millrace.api.share;
+import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.api.group.GroupRequestValidator;
 import io.millrace.api.metadata.LeaderHints;
@@ -25,6 +26,7 @@ public record ShareBackend(
         TopicLookup topics,
         ShareCoordinatorClient coordinators,
         PartitionReader reader,
+        SchemaResolver schemas,
         LeaderHints leaders,
         RateQuota fetchQuota,
         RequestTimeouts timeouts,

@@ -1,4 +1,5 @@
 package io.millrace.api.trace;
+import io.millrace.coordinator.schema.SchemaLookup;
 
 import io.millrace.api.share.ShareBackend;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -59,10 +60,10 @@ final class ShareGroupTracer {
                 .trace(target.key(), record.offset(), context.stepDeadlineMillis())
                 .thenApplyAsync(this::usableGroups, backend.executor())
                 .thenCompose(groups -> findLetters(groups)
-                        .thenApplyAsync(
-                                letters -> groups.stream()
-                                        .map(group -> describe(group, letters).build())
-                                        .toList(),
+                        .thenComposeAsync(
+                                letters -> backend.schemas().run(() -> 0, lookup -> groups.stream()
+                                        .map(group -> describe(group, letters, lookup).build())
+                                        .toList()),
                                 backend.executor()));
     }
 
@@ -131,7 +132,7 @@ final class ShareGroupTracer {
                 .filter(headers -> headers.partition() == target.partition() && headers.offset() == record.offset());
     }
 
-    private ShareMessage.Builder describe(GroupTrace group, Letters letters) {
+    private ShareMessage.Builder describe(GroupTrace group, Letters letters, SchemaLookup lookup) {
         String pause = group.getPaused() ? " The circuit breaker has paused the group." : "";
         if (group.hasMessage()) {
             ShareMessage.Builder message = unfinished(target.topic(), group.getMessage());
@@ -151,7 +152,7 @@ final class ShareGroupTracer {
         } else if (letter != null) {
             return withLetter(message, letter, group.getRedrive());
         }
-        RecordFilter.Result filtered = RecordFilter.compile(group.getFilter()).test(record);
+        RecordFilter.Result filtered = RecordFilter.compile(group.getFilter()).scan(lookup).test(record);
         if (filtered != RecordFilter.Result.MATCH) {
             String verb = filtered == RecordFilter.Result.FAILED ? "fails on" : "excludes";
             return message.setState(State.FILTERED).setSummary("The group's current filter " + verb + " it.");

@@ -106,6 +106,7 @@ class PartitionSubscriptionTest {
             new ExceptionMapper(reason -> {}),
             1_000_000,
             memory,
+            new FakeSchemaSource().newResolver(),
             Runnable::run);
 
     @AfterEach

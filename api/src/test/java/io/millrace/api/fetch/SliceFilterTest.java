@@ -1,4 +1,12 @@
 package io.millrace.api.fetch;
+import io.millrace.coordinator.schema.SchemaResolver;
+import io.millrace.protocol.record.RecordBatches;
+import java.io.ByteArrayOutputStream;
+import io.millrace.coordinator.schema.SchemaLookup;
+import java.util.function.LongFunction;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import io.millrace.schema.WireFormat;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -28,7 +36,7 @@ class SliceFilterTest {
         List<Long> offsets = new ArrayList<>();
         List<Long> ends = new ArrayList<>();
         for (long next = 0; next < 20; ) {
-            LogSlice read = new SliceFilter(filter.scan(), next).apply(log);
+            LogSlice read = new SliceFilter(filter.scan(SchemaLookup.none()), next).apply(log);
             for (RecordBatch batch : read.batches()) {
                 batch.validateStored();
                 for (RecordCursor record = batch.cursor(); record.next(); ) {
@@ -42,5 +50,34 @@ class SliceFilterTest {
 
         assertThat(offsets).containsExactly(0L, 3L, 4L, 17L);
         assertThat(ends).containsExactly(4L, 8L, 12L, 16L, 20L);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {100, 300}) // The limit is reached between two batches, or within one.
+    void binaryValuesCostOneRequestForEachReadAndHideNoRecord(int batchRecords) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        for (int base = 0; base < 1_200; base += batchRecords) {
+            RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20);
+            for (int i = base; i < base + batchRecords; i++) {
+                byte[] value = WireFormat.frame(i == SchemaLookup.KEYS_MAX ? 1 : i + 2, new byte[] {14});
+                assertThat(builder.tryAppend(42, null, Bytes.wrap(value), List.of())).isTrue();
+            }
+            out.writeBytes(builder.build().toByteArray());
+        }
+        byte[] bytes = out.toByteArray();
+        RecordBatches.assignOffsets(bytes, 0, bytes.length, 0, 1);
+        FakeSchemaSource registry = new FakeSchemaSource();
+        SchemaResolver resolver = registry.newResolver();
+        LongFunction<LogSlice> read = offset -> resolver.run(() -> 0, lookup ->
+                new SliceFilter(RecordFilter.compile("json == 7").scan(lookup), offset).apply(LogSlice.of(Payload.wrap(bytes)))).join();
+
+        LogSlice first = read.apply(0);
+        LogSlice second = read.apply(first.nextOffset());
+
+        first.batches().forEach(RecordBatch::validateStored);
+        assertThat(first.nextOffset()).isEqualTo(SchemaLookup.KEYS_MAX);
+        assertThat(second.batches().stream().mapToInt(RecordBatch::recordCount).sum()).isOne();
+        assertThat(second.nextOffset()).isEqualTo(1_200);
+        assertThat(registry.requests).isEqualTo(2);
     }
 }

@@ -78,6 +78,9 @@ public final class TopicCommands implements Runnable {
             deduplication.window.ms          off*      Skip a record whose key and value
                                                        were written within this time
             deduplication.window.records     off*      The same, within this many records
+            key.schema.validation            none      Check keys: none, id, payload
+            value.schema.validation          none      Check values: none, id, payload
+            schema.validation.subjects       topic     Subjects of valid ids: topic, any
             remote.storage.enable            false     Upload records to the object store
             local.retention.ms               total     Local age limit of uploaded records
             local.retention.bytes            total     Local size limit per replica

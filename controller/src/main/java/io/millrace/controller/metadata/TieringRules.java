@@ -6,14 +6,15 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * The rules for a change of a topic's tiering settings. They depend on the cluster, so unlike those in
+ * The rules for a change of a topic's tiering settings, and of the other settings of feature level 2.
+ * They depend on the cluster, so unlike those in
  * {@link TopicSettings} they do not apply to stored settings.
  *
  * @param brokerDefaults the values of the settings whose default is in the broker's configuration
  */
 public record TieringRules(int featureLevel, boolean hasStore, Map<Setting<?>, Long> brokerDefaults) {
     private static final List<String> UNKNOWN_AT_LEVEL_1 =
-            List.of(TopicSetting.REMOTE_UPLOAD_INTERVAL_MS.name(), TopicSetting.REMOTE_RESTORE_SOURCE.name());
+            List.of(TopicSetting.REMOTE_UPLOAD_INTERVAL_MS.name(), TopicSetting.REMOTE_RESTORE_SOURCE.name(), TopicSetting.KEY_SCHEMA_VALIDATION.name(), TopicSetting.VALUE_SCHEMA_VALIDATION.name(), TopicSetting.SCHEMA_VALIDATION_SUBJECTS.name());
 
     /** Returns whether a topic is tiered, without parsing all of its settings. */
     public static boolean isTiered(TopicMetadata topic) {
@@ -46,7 +47,7 @@ public record TieringRules(int featureLevel, boolean hasStore, Map<Setting<?>, L
         TopicSettings settings = TopicSettings.of(overrides);
         if (featureLevel < FeatureRange.TIERED_STORAGE
                 && (settings.isTiered() || UNKNOWN_AT_LEVEL_1.stream().anyMatch(overrides::containsKey))) {
-            throw new IllegalArgumentException("the settings of tiered storage need feature level "
+            throw new IllegalArgumentException("the settings of tiered storage and schema validation need feature level "
                     + FeatureRange.TIERED_STORAGE + ", but the cluster has level " + featureLevel
                     + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'");
         }

@@ -157,6 +157,25 @@ public final class TopicSetting {
             null,
             "The maximum number of records in the deduplication window.");
 
+    public static final Setting<String> KEY_SCHEMA_VALIDATION = define(
+            "key.schema.validation",
+            null,
+            oneOf("none", "id", "payload"),
+            "none",
+            "Whether a key must have a registered schema id, or also a payload that matches the schema.");
+    public static final Setting<String> VALUE_SCHEMA_VALIDATION = define(
+            "value.schema.validation",
+            null,
+            oneOf("none", "id", "payload"),
+            "none",
+            "Whether a value must have a registered schema id, or also a payload that matches the schema.");
+    public static final Setting<String> SCHEMA_VALIDATION_SUBJECTS = define(
+            "schema.validation.subjects",
+            null,
+            oneOf("topic", "any"),
+            "topic",
+            "Where a validated schema id must be registered: under TOPIC-key or TOPIC-value, or under any subject.");
+
     public static final Setting<Boolean> REMOTE_STORAGE_ENABLE = define(
             "remote.storage.enable",
             null,

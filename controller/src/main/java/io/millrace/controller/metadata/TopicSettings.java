@@ -92,6 +92,7 @@ public final class TopicSettings {
 
     /** The parsed overrides, and the timestamp limits that follow from message.timestamp.difference.max.ms. */
     private final SettingValues values;
+    private final boolean validatesSchemas;
 
     private TopicSettings(Map<String, String> overrides) {
         Map<String, String> all = new LinkedHashMap<>(overrides);
@@ -102,6 +103,7 @@ public final class TopicSettings {
         }
         this.values = TopicSetting.CATALOG.parse(all);
         this.written = Map.copyOf(overrides);
+        this.validatesSchemas = !values.isDefault(TopicSetting.KEY_SCHEMA_VALIDATION) || !values.isDefault(TopicSetting.VALUE_SCHEMA_VALIDATION);
     }
 
     /**
@@ -257,6 +259,10 @@ public final class TopicSettings {
 
     // Writes
 
+    public boolean validatesSchemas() {
+        return validatesSchemas;
+    }
+
     public FlushPolicy flush() {
         return switch (values.get(FLUSH_POLICY)) {
             case INTERVAL -> FlushPolicy.every(number(FLUSH_INTERVAL_MS));
@@ -330,6 +336,10 @@ public final class TopicSettings {
     }
 
     // Values
+
+    public String choice(Setting<String> setting) {
+        return values.get(setting);
+    }
 
     /** Returns the value of a numeric setting that has a fixed default. No limit is {@link #NO_LIMIT}. */
     public long number(Setting<? extends Number> setting) {

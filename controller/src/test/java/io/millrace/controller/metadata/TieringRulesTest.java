@@ -25,6 +25,8 @@ class TieringRulesTest {
             1 | false | ''     | local.retention.ms=101 remote.log.copy.disable=true |
             1 | true  | ''     | TIERED                                           | features upgrade
             1 | true  | ''     | remote.upload.interval.ms=1                      | features upgrade
+            1 | true  | ''     | value.schema.validation=none                     | features upgrade
+            2 | false | ''     | key.schema.validation=id                         |
             2 | false | ''     | TIERED                                           | remote-storage.url
             2 | false | TIERED | TIERED remote.log.copy.disable=true              |
             2 | true  | TIERED | TIERED cleanup.policy=compact,delete             | never compacted

@@ -1,4 +1,5 @@
 package io.millrace.coordinator.filter;
+import io.millrace.coordinator.schema.SchemaLookup;
 
 import com.google.protobuf.ByteString;
 import com.google.re2j.Pattern;
@@ -37,24 +38,29 @@ public final class FilterScan {
     }
 
     private final @Nullable FilterProgram program;
+    private final SchemaLookup schemas;
     private @Nullable CelLateFunctionBindings functions;
     private long recordCost;
     private long scanCost;
     private int failures;
 
-    FilterScan(@Nullable FilterProgram program) {
+    FilterScan(@Nullable FilterProgram program, SchemaLookup schemas) {
         this.program = program;
+        this.schemas = schemas;
     }
 
-    /** Evaluates a record. The result does not depend on earlier records, even if the scan is exhausted. */
+    /** Evaluates a record. Only the result DEFERRED depends on earlier records, even if the scan is exhausted. */
     public Result test(StoredRecord record) {
         if (program == null) {
             return Result.MATCH;
         }
         recordCost = 0;
-        RecordVariables variables = new RecordVariables(record);
+        RecordVariables variables = new RecordVariables(record, schemas);
         Result result = evaluate(program, variables);
-        scanCost += Math.min(recordCost, RECORD_COST_MAX) + variables.decodedBytes();
+        if (variables.isDeferred()) {
+            return Result.DEFERRED;
+        }
+        scanCost += Math.min(recordCost, RECORD_COST_MAX) + variables.cost();
         failures += result == Result.FAILED ? 1 : 0;
         return result;
     }

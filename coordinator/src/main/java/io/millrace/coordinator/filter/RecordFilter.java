@@ -1,4 +1,5 @@
 package io.millrace.coordinator.filter;
+import io.millrace.coordinator.schema.SchemaLookup;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.record.StoredRecord;
@@ -8,7 +9,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A compiled CEL expression that selects records. Its result depends only on the record, so all brokers agree on it.
+ * A compiled CEL expression that selects records. Its result depends only on the record and its schema.
  * Immutable and thread-safe. Compilation and evaluation are CPU-bound, and must not run on an I/O or actor thread.
  */
 public final class RecordFilter {
@@ -30,7 +31,9 @@ public final class RecordFilter {
         MATCH,
         NO_MATCH,
         /** The expression failed or exceeded the cost limit. The caller skips the record and counts it. */
-        FAILED
+        FAILED,
+        /** The read has used too many schemas. The caller must end it before this record, which is not its first. */
+        DEFERRED
     }
 
     private final @Nullable FilterProgram program;
@@ -76,13 +79,8 @@ public final class RecordFilter {
         }
     }
 
-    /** Starts the evaluation of the records of one read. */
-    public FilterScan scan() {
-        return new FilterScan(program);
-    }
-
-    /** Evaluates a single record. A loop over records must use {@link #scan}, which also bounds their total cost. */
-    public Result test(StoredRecord record) {
-        return scan().test(record);
+    /** Starts the evaluation of the records of one read, within {@code SchemaResolver.run}. */
+    public FilterScan scan(SchemaLookup schemas) {
+        return new FilterScan(program, schemas);
     }
 }

@@ -1,4 +1,9 @@
 package io.millrace.coordinator.filter;
+import io.millrace.schema.format.ParsedSchema;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.SchemaException;
+import io.millrace.schema.WireFormat;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
@@ -36,10 +41,13 @@ final class RecordVariables implements CelVariableResolver {
 
     private final StoredRecord record;
     private final Map<String, Optional<Object>> decoded = new HashMap<>();
-    private long decodedBytes;
+    private final SchemaLookup schemas;
+    private long cost;
+    private boolean isDeferred;
 
-    RecordVariables(StoredRecord record) {
+    RecordVariables(StoredRecord record, SchemaLookup schemas) {
         this.record = record;
+        this.schemas = schemas;
     }
 
     @Override
@@ -47,8 +55,12 @@ final class RecordVariables implements CelVariableResolver {
         return decoded.computeIfAbsent(name, this::decode);
     }
 
-    long decodedBytes() {
-        return decodedBytes;
+    long cost() {
+        return cost;
+    }
+
+    boolean isDeferred() {
+        return isDeferred;
     }
 
     private Optional<Object> decode(String name) {
@@ -68,7 +80,7 @@ final class RecordVariables implements CelVariableResolver {
         if (bytes == null) {
             return NullValue.NULL_VALUE;
         }
-        decodedBytes += bytes.size();
+        cost += bytes.size();
         return bytes.toUtf8();
     }
 
@@ -81,9 +93,29 @@ final class RecordVariables implements CelVariableResolver {
     }
 
     private Optional<Object> json() {
-        if (!(text(record.value()) instanceof String text)) {
+        Bytes value = record.value();
+        if (value == null) {
             return Optional.of(NullValue.NULL_VALUE);
         }
+        int id = WireFormat.schemaId(value);
+        if (id == WireFormat.NO_ID) {
+            cost += value.size();
+            return parse(value.toUtf8());
+        }
+        SchemaLookup.Entry entry = schemas.schema(id);
+        isDeferred = entry.status() == SchemaLookup.Status.OVER_LIMIT;
+        ParsedSchema schema = entry.schema();
+        Budget budget = Budget.forPayload(value.size());
+        try {
+            return schema == null ? Optional.empty() : parse(schema.toJson(WireFormat.payload(value), budget));
+        } catch (SchemaException e) {
+            return Optional.empty();
+        } finally {
+            cost += budget.spent();
+        }
+    }
+
+    private static Optional<Object> parse(String text) {
         try (JsonParser parser = JSON.createParser(text)) {
             if (parser.nextToken() == null) {
                 return Optional.empty();

@@ -1,4 +1,6 @@
 package io.millrace.coordinator.route;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.FilterScan;
@@ -59,6 +61,7 @@ public final class RouteWorker {
     record Selected(StepResult result, long readBytes, long writeBytes) {}
 
     private final PartitionReader reader;
+    private final SchemaResolver schemas;
     private final InternalProducer producer;
     private final DeadLetterTopics deadLetterTopics;
     private final BackgroundAccess access;
@@ -67,11 +70,13 @@ public final class RouteWorker {
     /** @param errorText returns the message of an error for operators */
     public RouteWorker(
             PartitionReader reader,
+            SchemaResolver schemas,
             InternalProducer producer,
             DeadLetterTopics deadLetterTopics,
             BackgroundAccess access,
             Function<ApiError, String> errorText) {
         this.reader = reader;
+        this.schemas = schemas;
         this.producer = producer;
         this.deadLetterTopics = deadLetterTopics;
         this.access = access;
@@ -127,10 +132,11 @@ public final class RouteWorker {
                 SCAN_RECORDS_MAX,
                 (int) Math.min(rate, WriteId.BATCH_BYTES_MAX),
                 SCAN_WAIT_MILLIS,
-                read -> producer.rules(step.route().getTargetId())
+                read -> schemas.run(read::heapBytes, lookup -> producer.rules(step.route().getTargetId())
                         .filter(rules -> !read.topicDeleted())
-                        .map(rules -> select(step, read, rules))
-                        .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0)));
+                        .map(rules -> select(step, read, rules, lookup))
+                        .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0))))
+.thenCompose(selected -> selected);
         return scanned.thenCompose(it -> charge(step, it.readBytes(), it.writeBytes())
                 .thenCompose(admitted -> admitted ? CompletableFuture.completedFuture(it.result()) : measure(source)));
     }
@@ -150,8 +156,8 @@ public final class RouteWorker {
      * Selects as many records as fit into one write. The filter and the target's rules apply here and not in the copy,
      * because the rules can change between two attempts at the same write.
      */
-    static Selected select(RouteEffect.Step step, ReadResult read, TargetRules rules) {
-        FilterScan scan = RecordFilter.compile(step.route().getFilter()).scan();
+    static Selected select(RouteEffect.Step step, ReadResult read, TargetRules rules, SchemaLookup lookup) {
+        FilterScan scan = RecordFilter.compile(step.route().getFilter()).scan(lookup);
         List<Long> selected = new ArrayList<>();
         Map<Long, String> rejections = new TreeMap<>();
         long next = read.nextOffset();
@@ -162,12 +168,14 @@ public final class RouteWorker {
             Optional<String> problem = rules.check(record);
             int size = InternalProducer.sizeOf(
                     problem.map(reason -> deadLetter(step, record, reason)).orElse(record));
-            if (scan.isExhausted()
+            boolean isFull = scan.isExhausted()
                     || rejections.size() == SCAN_REJECTIONS_MAX
-                    || (bytes > 0 && bytes + size > WriteId.BATCH_BYTES_MAX)) {
+                    || (bytes > 0 && bytes + size > WriteId.BATCH_BYTES_MAX);
+            RecordFilter.Result filtered = isFull ? RecordFilter.Result.DEFERRED : scan.test(record);
+            if (filtered == RecordFilter.Result.DEFERRED) {
                 next = record.offset();
                 break;
-            } else if (scan.test(record) != RecordFilter.Result.MATCH) {
+            } else if (filtered != RecordFilter.Result.MATCH) {
                 continue;
             }
             if (problem.isPresent()) {

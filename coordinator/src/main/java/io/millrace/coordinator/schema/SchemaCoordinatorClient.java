@@ -1,4 +1,7 @@
 package io.millrace.coordinator.schema;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.function.Function;
 import java.util.concurrent.CompletionException;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -30,7 +33,7 @@ import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 
 /** A client of the schema coordinator, on any broker. Its stages fail with an {@code ApiException}. Thread-safe. */
-public final class SchemaCoordinatorClient {
+public final class SchemaCoordinatorClient implements SchemaSource {
     public static final String UPGRADE_NEEDED = "schemas and their ACL rules need feature level " + FeatureRange.SCHEMAS
             + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'";
 
@@ -57,10 +60,26 @@ public final class SchemaCoordinatorClient {
     }
 
     /** Returns the schemas of the known ids, without authorization. It fails only with COORDINATOR_UNAVAILABLE. */
+    @Override
     public CompletionStage<Map<Integer, ResolvedSchema>> resolve(Set<Integer> ids) {
-        long deadlineMillis = nowMillis() + TIMEOUT_MILLIS;
-        return CompletableFuture.completedFuture(List.copyOf(ids))
-                .thenCompose(all -> resolveInto(new HashMap<>(), all, deadlineMillis))
+        return read(deadlineMillis -> resolveInto(new HashMap<>(), List.copyOf(ids), deadlineMillis));
+    }
+
+    @Override
+    public CompletionStage<Map<Key, Integer>> sizes(List<Key> keys) {
+        SchemaCommand.Builder command = SchemaCommand.newBuilder();
+        keys.forEach(key -> command.getProbeBuilder().addKeysBuilder().setId(key.id()).setSubject(key.subject()));
+        return read(deadlineMillis -> send(command.build(), Owner.NONE, deadlineMillis))
+                .thenApply(reply -> IntStream.range(0, keys.size())
+                        .filter(i -> reply.getProbed().getSizes(i) > 0)
+                        .boxed()
+                        .collect(Collectors.toMap(keys::get, reply.getProbed()::getSizes)));
+    }
+
+    /** Replaces every error, because a client would apply one such as NO_LEADER to its own partition. */
+    private <T> CompletionStage<T> read(Function<Long, CompletionStage<T>> untilDeadline) {
+        return CompletableFuture.completedFuture(nowMillis() + TIMEOUT_MILLIS)
+                .thenCompose(untilDeadline)
                 .exceptionally(thrown -> {
                     String cause = ApiException.unwrap(thrown) instanceof ApiException known
                             ? known.error().describe().message() : thrown.toString();

@@ -1,4 +1,5 @@
 package io.millrace.coordinator.share;
+import io.millrace.coordinator.schema.SchemaResolver;
 
 import com.google.protobuf.Parser;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -59,12 +60,13 @@ public final class ShareCoordinator
     public void connect(
             Supplier<ClusterMetadata> metadata,
             PartitionReader reader,
+            SchemaResolver schemas,
             InternalProducer producer,
             ControllerClient controller,
             BackgroundAccess access) {
         TopicResolver topics = new TopicResolver(metadata);
         scanner.complete(new ShareScanner(
-                topics, reader, access, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
+                topics, reader, schemas, access, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
         deadLetters.complete(new DeadLetterWriter(
                 topics,
                 new DeadLetterTopics(metadata, controller),

@@ -1,4 +1,6 @@
 package io.millrace.coordinator.share;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.FilterScan;
@@ -42,12 +44,14 @@ public final class ShareScanner {
 
     private final TopicResolver topics;
     private final PartitionReader reader;
+    private final SchemaResolver schemas;
     private final BackgroundAccess access;
     private final LongConsumer onFilterFailures;
 
-    ShareScanner(TopicResolver topics, PartitionReader reader, BackgroundAccess access, LongConsumer onFilterFailures) {
+    ShareScanner(TopicResolver topics, PartitionReader reader, SchemaResolver schemas, BackgroundAccess access, LongConsumer onFilterFailures) {
         this.topics = topics;
         this.reader = reader;
+        this.schemas = schemas;
         this.access = access;
         this.onFilterFailures = onFilterFailures;
     }
@@ -103,7 +107,9 @@ public final class ShareScanner {
                         recordsMax,
                         READ_BYTES,
                         waitMillis,
-                        read -> new Step(select(scan, topic, read), read.endOffset()))
+                        // While the records wait for their schemas, they keep their batches in memory.
+                        read -> schemas.run(() -> READ_BYTES + read.heapBytes(), lookup -> new Step(select(scan, topic, read, lookup), read.endOffset())))
+                .thenCompose(step -> step)
                 .thenCompose(step -> {
                     ShareResult.Scanned first = step.scanned();
                     int count = first.messages().size();
@@ -149,16 +155,17 @@ public final class ShareScanner {
         return new ShareResult.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
     }
 
-    private ShareResult.Scanned select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read) {
-        FilterScan filter = RecordFilter.compile(scan.filter()).scan();
+    private ShareResult.Scanned select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read, SchemaLookup lookup) {
+        FilterScan filter = RecordFilter.compile(scan.filter()).scan(lookup);
         List<StoredShareMessage> messages = new ArrayList<>();
         long next = read.nextOffset();
         long selectedBytes = 0;
         for (StoredRecord record : read.records()) {
-            if (filter.isExhausted()) {
+            RecordFilter.Result filtered = filter.isExhausted() ? RecordFilter.Result.DEFERRED : filter.test(record);
+            if (filtered == RecordFilter.Result.DEFERRED) {
                 next = record.offset();
                 break;
-            } else if (filter.test(record) == RecordFilter.Result.MATCH) {
+            } else if (filtered == RecordFilter.Result.MATCH) {
                 Optional<MessageLocation> location = locate(scan, topic, record);
                 if (location.isPresent()) {
                     StoredShareMessage message = describe(location.get(), topic, record);
@@ -167,7 +174,7 @@ public final class ShareScanner {
                 }
             }
         }
-        if (skipsRecords(scan)) {
+        if (skipsRecords(scan) && !lookup.hasPending()) {
             onFilterFailures.accept(filter.failures());
             access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
         }

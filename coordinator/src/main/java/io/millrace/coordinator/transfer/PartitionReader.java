@@ -87,7 +87,7 @@ public final class PartitionReader {
                 0, () -> fetch(partition, new Selection(offset, null, recordsMax, bytesMax), waitMillis, then));
     }
 
-    /** Like {@link #read}, but the records are slices of their batches, so {@code then} must not keep them. */
+    /** Like {@link #read}, but the records are slices of their batches, and keep those in memory. */
     public <T> CompletionStage<T> scan(
             PartitionKey partition,
             long offset,

@@ -1,4 +1,5 @@
 package io.millrace.coordinator.route;
+import io.millrace.coordinator.schema.SchemaLookup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -216,7 +217,7 @@ class RouteSimulationTest {
                     int from = (int) step.progress().getNextOffset();
                     int to = Math.min(RECORDS, from + random.nextInt(8));
                     ReadResult read = new ReadResult(source.subList(from, to), List.of(), to, 0, RECORDS, false);
-                    respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true))
+                    respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true), SchemaLookup.none())
                             .result());
                 }
                 case COPY ->

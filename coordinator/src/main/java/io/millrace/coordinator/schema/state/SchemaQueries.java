@@ -1,4 +1,7 @@
 package io.millrace.coordinator.schema.state;
+import java.util.stream.Collectors;
+import java.util.Map;
+import java.util.HashMap;
 import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.SubjectRevision;
 import io.millrace.protocol.v1.CheckSchemaRequest;
@@ -152,6 +155,19 @@ final class SchemaQueries {
             resolved.addEntries(entry);
         }
         return resolved.build();
+    }
+
+    SchemaReply.Probed probe(List<SubjectVersion> keys) {
+        SchemaReply.Probed.Builder probed = SchemaReply.Probed.newBuilder();
+        Map<String, Set<Integer>> idsBySubject = new HashMap<>();
+        for (SubjectVersion key : keys) {
+            Schema schema = table.schema(key.getId());
+            boolean exists = schema.hasDefinition() && (key.getSubject().isEmpty() || idsBySubject
+                    .computeIfAbsent(key.getSubject(), it -> table.latestFirst(it, false).map(Version::getId).collect(Collectors.toSet()))
+                    .contains(key.getId()));
+            probed.addSizes(exists ? schema.getSerializedSize() + (int) addDependencies(schema, new HashSet<>(), SchemaReply.Entry.newBuilder()) : 0);
+        }
+        return probed.build();
     }
 
     private SchemaReply.Entry entry(Schema schema) {

@@ -89,6 +89,7 @@ public final class SchemaStateMachine
             reply = rejected(e.error());
         }
         boolean foundById = reply.hasResolved() && reply.getResolved().getEntriesList().stream().allMatch(SchemaReply.Entry::hasSchema);
+        foundById |= reply.hasProbed() && !reply.getProbed().getSizesList().contains(0);
         if (emitted.isEmpty() && !foundById) {
             emit("", BARRIER.toBuilder());
         }
@@ -105,6 +106,7 @@ public final class SchemaStateMachine
                     .orElseGet(() -> reply.setStale(true));
             case LOOK_UP -> reply.setVersion(queries.lookUp(command.getLookUp()));
             case RESOLVE -> reply.setResolved(queries.resolve(command.getResolve().getIdsList()));
+            case PROBE -> reply.setProbed(queries.probe(command.getProbe().getKeysList()));
             case GET_VERSION -> reply.setVersion(queries.get(command.getGetVersion()));
             case LIST_VERSIONS -> reply.setPage(queries.list(command.getListVersions()));
             case DELETE -> reply.setDeleted(delete(command.getDelete(), caller));

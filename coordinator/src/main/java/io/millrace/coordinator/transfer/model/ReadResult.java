@@ -1,4 +1,5 @@
 package io.millrace.coordinator.transfer.model;
+import io.millrace.protocol.record.RecordLimits;
 
 import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.RecordBatch;
@@ -34,5 +35,10 @@ public record ReadResult(
                 .mapToLong(it ->
                         RecordBatchBuilder.sizeOfBatchOf(it.key(), it.value(), it.headers()) - RecordBatch.HEADER_SIZE)
                 .sum();
+    }
+
+    /** Returns the approximate heap size of the records, without their batches. */
+    public long heapBytes() {
+        return sizeBytesBelow(nextOffset) + RecordLimits.OBJECT_BYTES * records.stream().mapToLong(it -> 1 + it.headers().size()).sum();
     }
 }

@@ -17,6 +17,9 @@ final class TopicConfigs {
             "compression.types",
             "compression.threshold.bytes",
             "deduplication.window.ms",
+            "key.schema.validation",
+            "value.schema.validation",
+            "schema.validation.subjects",
             "remote.upload.interval.ms");
 
     private TopicConfigs() {}

@@ -1,0 +1,32 @@
+package io.millrace.api.fetch;
+import java.util.stream.Collectors;
+import java.util.concurrent.CompletableFuture;
+import io.millrace.coordinator.schema.SchemaResolver;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.Set;
+import java.util.List;
+
+import io.millrace.coordinator.schema.SchemaSource;
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.protocol.v1.SchemaDefinition;
+
+/** A registry in which every subject has one schema, Avro's int with the id 1. */
+public final class FakeSchemaSource implements SchemaSource {
+    int requests;
+
+    public SchemaResolver newResolver() {
+        return new SchemaResolver(this, Runnable::run, 1 << 20);
+    }
+
+    @Override
+    public CompletionStage<Map<Key, Integer>> sizes(List<Key> keys) {
+        requests++;
+        return CompletableFuture.completedFuture(keys.stream().filter(key -> key.id() == 1).collect(Collectors.toMap(key -> key, key -> 5)));
+    }
+
+    @Override
+    public CompletionStage<Map<Integer, ResolvedSchema>> resolve(Set<Integer> ids) {
+        return CompletableFuture.completedFuture(Map.of(1, ResolvedSchema.newBuilder().setDefinition(SchemaDefinition.newBuilder().setText("\"int\"")).build()));
+    }
+}

@@ -1,0 +1,98 @@
+package io.millrace.coordinator.schema;
+import java.util.HashMap;
+import java.util.ArrayList;
+import java.util.Optional;
+import io.millrace.schema.format.ParsedSchema;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import java.util.function.Function;
+
+import io.millrace.coordinator.schema.SchemaSource.Key;
+
+/**
+ * The schemas of one read or write; see {@link SchemaResolver#run}. It keeps what it has found, so an eviction from the
+ * cache cannot prevent progress. One thread uses it at a time.
+ */
+public final class SchemaLookup {
+    /** The limit on distinct schemas and registrations, including unknown ones. */
+    public static final int KEYS_MAX = 1_000;
+
+    /** The limit on the text of cached schemas, and on that of loaded ones. The last schema may exceed it. */
+    public static final int BYTES_MAX = 4 << 20;
+
+    /** What is known about an id. */
+    public enum Status {
+        REGISTERED,
+        UNKNOWN,
+        /** Not cached. The operation should continue to collect ids, but its result will be discarded. */
+        PENDING,
+        /** The operation has reached a limit. This is never the status of its first id. */
+        OVER_LIMIT
+    }
+
+    /** @param schema null for a registration, and for a schema that this broker cannot parse */
+    public record Entry(Status status, @Nullable ParsedSchema schema, int sizeBytes) {
+        static final Entry UNKNOWN = new Entry(Status.UNKNOWN, null, 0);
+        static final Entry PENDING = new Entry(Status.PENDING, null, 0);
+        static final Entry OVER_LIMIT = new Entry(Status.OVER_LIMIT, null, 0);
+    }
+
+    private final Function<Key, Optional<Entry>> cache;
+    private final Map<Key, Entry> entries = new HashMap<>();
+    private final List<Key> pending = new ArrayList<>();
+    private long bytes;
+    private int loadsLeft;
+
+    SchemaLookup(Function<Key, Optional<Entry>> cache, int loadsMax) {
+        this.cache = cache;
+        this.loadsLeft = loadsMax;
+    }
+
+    /** Returns a lookup for records without schemas. Every id is over its limit. */
+    public static SchemaLookup none() {
+        return new SchemaLookup(key -> Optional.empty(), 0);
+    }
+
+    public Entry schema(int id) {
+        return find(new Key(id, ""));
+    }
+
+    /** Returns whether a version of the subject has this id and is not deleted. See {@link Key#subject}. */
+    public Status registration(int id, String subject) {
+        return find(new Key(id, subject)).status();
+    }
+
+    /** Returns whether the operation will run again, so that it must have no effect now. */
+    public boolean hasPending() {
+        return !pending.isEmpty();
+    }
+
+    List<Key> pending() {
+        return List.copyOf(pending);
+    }
+
+    SchemaLookup complete(Map<Key, Entry> loaded) {
+        pending.forEach(key -> entries.put(key, loaded.getOrDefault(key, Entry.OVER_LIMIT)));
+        pending.clear();
+        bytes += loaded.values().stream().mapToLong(Entry::sizeBytes).sum();
+        loadsLeft--;
+        return this;
+    }
+
+    private Entry find(Key key) {
+        Entry entry = entries.get(key);
+        if (entry != null) {
+            return entry;
+        } else if (loadsLeft == 0 || entries.size() >= KEYS_MAX || bytes >= BYTES_MAX) {
+            return Entry.OVER_LIMIT;
+        }
+        entry = cache.apply(key).orElse(Entry.PENDING);
+        entries.put(key, entry);
+        bytes += entry.sizeBytes();
+        if (entry.status() == Status.PENDING) {
+            pending.add(key);
+        }
+        return entry;
+    }
+}

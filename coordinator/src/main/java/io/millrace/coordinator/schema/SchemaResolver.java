@@ -1,0 +1,212 @@
+package io.millrace.coordinator.schema;
+import java.util.Objects;
+import java.util.HashMap;
+import io.millrace.partition.dispatch.FairExecutor;
+import io.millrace.partition.dispatch.Tenant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.HashSet;
+import io.millrace.node.error.ApiException;
+import java.util.concurrent.CompletableFuture;
+import io.millrace.schema.format.ParsedSchema;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import io.millrace.node.error.ApiError;
+import java.util.concurrent.CompletionStage;
+import io.millrace.node.capacity.WorkBacklog;
+import java.util.concurrent.Executor;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.Map;
+import java.util.function.LongSupplier;
+
+import io.millrace.coordinator.schema.SchemaLookup.Entry;
+import io.millrace.coordinator.schema.SchemaLookup.Status;
+import io.millrace.coordinator.schema.SchemaSource.Key;
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.schema.Schemas;
+import io.millrace.schema.format.SchemaException;
+
+/**
+ * A broker's cache of parsed schemas, and of their registrations under subjects. Thread-safe.
+ *
+ * <p>Unknown ids are not cached, because they can be registered at any time. Instead, an operation asks for all of its
+ * ids in one request. Entries do not expire, so they outlast an outage. {@link #refresh} removes the deleted ones.
+ */
+public final class SchemaResolver {
+    public static final Duration REFRESH_INTERVAL = Duration.ofSeconds(30);
+
+    /** A parsed schema takes many times the size of its text. */
+    private static final long CACHE_BYTES_MAX =
+            Math.max(SchemaLookup.BYTES_MAX, Runtime.getRuntime().maxMemory() / 256);
+
+    /** A second run can need other schemas than the first, for example after a change of topic settings. */
+    private static final int LOADS_MAX = 2;
+
+    private static final int ENTRY_BYTES = 128;
+    private static final ApiError OVERLOADED = new ApiError.Overloaded("too many requests are waiting for schemas", 0);
+
+    private final SchemaSource source;
+    private final Executor threads;
+    private final long cacheBytesMax;
+    private final WorkBacklog waiting = new WorkBacklog("schema_wait_bytes", Runtime.getRuntime().maxMemory() / 16);
+    private final WorkBacklog loading = new WorkBacklog("schema_load_bytes", SchemaLookup.BYTES_MAX);
+    private final Map<Key, CompletableFuture<?>> inFlight = new HashMap<>();
+    private final Map<Key, Entry> cache = new LinkedHashMap<>(16, 0.75f, true);
+    private long cacheBytes;
+
+    public SchemaResolver(SchemaSource source) {
+        this(source, new FairExecutor("schema-resolver", Math.max(2, Runtime.getRuntime().availableProcessors())), CACHE_BYTES_MAX);
+    }
+
+    public SchemaResolver(SchemaSource source, Executor threads, long cacheBytesMax) {
+        this.source = source;
+        this.threads = threads;
+        this.cacheBytesMax = cacheBytesMax;
+    }
+
+    /**
+     * Returns schemas for display. Ids that are unknown or beyond the limits of {@link SchemaLookup} are absent. The
+     * stage is already complete if all are cached.
+     */
+    public CompletionStage<Map<Integer, ParsedSchema>> resolve(Set<Integer> ids) {
+        return run(() -> 0, lookup -> {
+            Map<Integer, ParsedSchema> found = new HashMap<>();
+            ids.forEach(id -> Optional.ofNullable(lookup.schema(id).schema()).ifPresent(it -> found.put(id, it)));
+            return found;
+        });
+    }
+
+    /**
+     * Runs an operation on the caller's thread. If it has needed schemas that are not cached, this discards its
+     * outcome, loads them, and runs it again on the resolver's threads.
+     *
+     * @param heldBytes the memory that the operation holds while it waits
+     * @return fails with COORDINATOR_UNAVAILABLE or OVERLOADED if the schemas cannot be loaded
+     */
+    public <T> CompletableFuture<T> run(LongSupplier heldBytes, Function<SchemaLookup, T> operation) {
+        return run(heldBytes, operation, new SchemaLookup(this::cached, LOADS_MAX));
+    }
+
+    private <T> CompletableFuture<T> run(LongSupplier heldBytes, Function<SchemaLookup, T> operation, SchemaLookup lookup) {
+        try {
+            T result = operation.apply(lookup);
+            if (!lookup.hasPending()) {
+                return CompletableFuture.completedFuture(result);
+            }
+        } catch (ApiException e) {
+            if (!lookup.hasPending()) {
+                throw e;
+            }
+        }
+        List<Key> keys = lookup.pending();
+        Executor executor = Tenant.current().on(threads);
+        return waiting.track(heldBytes.getAsLong() + (long) ENTRY_BYTES * keys.size(), OVERLOADED, () -> share(keys, executor)
+                        
+                        .thenApplyAsync(loaded -> run(heldBytes, operation, lookup.complete(loaded)), executor))
+                .thenCompose(result -> result)
+                .toCompletableFuture();
+    }
+
+    /** Removes the entries that the registry no longer has. A failure changes nothing. */
+    public void refresh() {
+        List<Key> all;
+        synchronized (this) {
+            all = List.copyOf(cache.keySet());
+        }
+        CompletionStage<Void> done = CompletableFuture.completedFuture(null);
+        for (int from = 0; from < all.size(); from += SchemaLookup.KEYS_MAX) {
+            List<Key> keys = all.subList(from, Math.min(all.size(), from + SchemaLookup.KEYS_MAX));
+            done = done.thenComposeAsync(previous -> source.sizes(keys), threads)
+                    .thenAccept(sizes -> keys.stream().filter(key -> !sizes.containsKey(key)).forEach(this::evict));
+        }
+    }
+
+    public List<WorkBacklog> backlogs() {
+        return List.of(waiting, loading);
+    }
+
+    /**
+     * Waits for the loads in flight, and then loads the rest. Those loads may have started before a registration, so
+     * the ids that they did not find are requested again.
+     */
+    private synchronized CompletionStage<Map<Key, Entry>> share(List<Key> keys, Executor executor) {
+        CompletableFuture<Map<Key, Entry>> result = CompletableFuture.allOf(
+                        keys.stream().map(inFlight::get).filter(Objects::nonNull).distinct().toArray(CompletableFuture<?>[]::new))
+                .thenComposeAsync(done -> load(keys, executor), executor);
+        if (keys.stream().noneMatch(inFlight::containsKey)) { // otherwise, waits could form a chain
+            keys.forEach(key -> inFlight.put(key, result));
+        }
+        return result.whenComplete((loaded, thrown) -> {
+            synchronized (this) {
+                keys.forEach(key -> inFlight.remove(key, result));
+            }
+        });
+    }
+
+    private CompletionStage<Map<Key, Entry>> load(List<Key> keys, Executor executor) {
+        Map<Key, Entry> found = new HashMap<>();
+        List<Key> missing = new ArrayList<>();
+        keys.forEach(key -> cached(key).ifPresentOrElse(entry -> found.put(key, entry), () -> missing.add(key)));
+        if (missing.isEmpty()) {
+            return CompletableFuture.completedFuture(found);
+        }
+        return source.sizes(missing).thenComposeAsync(sizes -> {
+            Set<Integer> ids = new HashSet<>();
+            long bytes = 0;
+            for (Key key : missing) {
+                Integer size = sizes.get(key);
+                if (size == null) {
+                    found.put(key, Entry.UNKNOWN);
+                } else if (!key.isSchema()) {
+                    found.put(key, add(key, new Entry(Status.REGISTERED, null, 0)));
+                } else if (bytes < SchemaLookup.BYTES_MAX) {
+                    ids.add(key.id());
+                    bytes += size;
+                }
+            }
+            return ids.isEmpty()
+                    ? CompletableFuture.completedFuture(found)
+                    : loading.track(bytes, OVERLOADED, () -> source.resolve(ids).thenApplyAsync(texts -> parseInto(found, ids, texts), executor));
+        }, executor);
+    }
+
+    private Map<Key, Entry> parseInto(Map<Key, Entry> found, Set<Integer> ids, Map<Integer, ResolvedSchema> texts) {
+        for (int id : ids) {
+            Key key = new Key(id, "");
+            ResolvedSchema text = texts.get(id);
+            found.put(key, text == null ? Entry.UNKNOWN : cached(key).orElseGet(() -> add(key, parse(text))));
+        }
+        return found;
+    }
+
+    private static Entry parse(ResolvedSchema text) {
+        try {
+            return new Entry(Status.REGISTERED, Schemas.parse(text), text.getSerializedSize());
+        } catch (SchemaException e) {
+            return new Entry(Status.REGISTERED, null, 0); // Another release has accepted it.
+        }
+    }
+
+    
+
+    private synchronized Optional<Entry> cached(Key key) {
+        return Optional.ofNullable(cache.get(key));
+    }
+
+    private synchronized Entry add(Key key, Entry entry) {
+        evict(key);
+        cache.put(key, entry);
+        cacheBytes += ENTRY_BYTES + entry.sizeBytes();
+        while (cacheBytes > cacheBytesMax) {
+            evict(cache.keySet().iterator().next());
+        }
+        return entry;
+    }
+
+    private synchronized void evict(Key key) {
+        Entry removed = cache.remove(key);
+        cacheBytes -= removed == null ? 0 : ENTRY_BYTES + removed.sizeBytes();
+    }
+}

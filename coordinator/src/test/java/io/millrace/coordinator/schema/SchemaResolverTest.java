@@ -1,0 +1,97 @@
+package io.millrace.coordinator.schema;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import io.millrace.schema.format.ParsedSchema;
+import java.util.Set;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.protocol.v1.SchemaDefinition;
+
+class SchemaResolverTest {
+    private final Map<Integer, ResolvedSchema> registered = new HashMap<>();
+    private final SchemaResolver resolver = new SchemaResolver(new Registry(), Runnable::run, 1_000);
+    private CompletableFuture<Boolean> response = CompletableFuture.completedFuture(true);
+    private int requests;
+    private int reportedBytes = 1;
+
+    private final class Registry implements SchemaSource {
+        @Override
+        public CompletionStage<Map<Key, Integer>> sizes(List<Key> keys) {
+            requests++;
+            Map<Key, Integer> sizes = keys.stream().filter(key -> registered.containsKey(key.id()))
+                    .collect(Collectors.toMap(key -> key, key -> reportedBytes));
+            return response.thenApply(sent -> sizes);
+        }
+
+        @Override
+        public CompletionStage<Map<Integer, ResolvedSchema>> resolve(Set<Integer> ids) {
+            return CompletableFuture.completedFuture(registered);
+        }
+    }
+
+    @Test
+    void concurrentCallsShareOneRequest() {
+        register(1);
+        response = new CompletableFuture<>();
+        var first = resolve(1);
+        var second = resolve(1);
+        response.complete(true);
+        assertThat(first.join()).containsKey(1).isEqualTo(second.join());
+        assertThat(requests).isOne();
+    }
+
+    @Test
+    void responseFromBeforeARegistrationIsNotShared() {
+        response = new CompletableFuture<>();
+        var before = resolve(1);
+        register(1);
+        var after = resolve(1);
+        response.complete(true);
+        assertThat(before.join()).isEmpty();
+        assertThat(after.join()).containsKey(1);
+    }
+
+    @Test
+    void cachedSchemaOutlastsAnOutageButNotItsDeletion() {
+        register(1);
+        assertThat(resolve(1).join()).containsKey(1);
+        response = CompletableFuture.failedFuture(new ApiError.CoordinatorUnavailable("down").asException());
+        resolver.refresh();
+        assertThat(resolve(1).join()).containsKey(1);
+        assertThat(resolve(2).handle((found, thrown) -> ((ApiException) ApiException.unwrap(thrown)).error()).join())
+                .isInstanceOf(ApiError.CoordinatorUnavailable.class);
+
+        response = CompletableFuture.completedFuture(true);
+        registered.clear();
+        resolver.refresh();
+        assertThat(resolve(1).join()).isEmpty();
+        assertThat(resolve(2).join()).isEmpty();
+    }
+
+    @Test
+    void callMayNeedMoreThanTheCacheHoldsButNotMoreThanItsLimit() {
+        IntStream.rangeClosed(1, 30).forEach(this::register);
+        reportedBytes = SchemaLookup.BYTES_MAX / 20 + 1;
+        assertThat(resolver.resolve(registered.keySet()).toCompletableFuture().join()).hasSize(20);
+        response = new CompletableFuture<>();
+        assertThat(registered.keySet().stream().filter(id -> resolve(id).isDone())).hasSizeBetween(1, 7);
+    }
+
+    private void register(int id) {
+        registered.put(id, ResolvedSchema.newBuilder().setDefinition(SchemaDefinition.newBuilder().setText("\"int\"")).build());
+    }
+
+    private CompletableFuture<Map<Integer, ParsedSchema>> resolve(int id) {
+        return resolver.resolve(Set.of(id)).toCompletableFuture();
+    }
+}
