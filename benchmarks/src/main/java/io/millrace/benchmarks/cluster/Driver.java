@@ -17,9 +17,9 @@ import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /** The runner of tasks, one at a time, with one system's client. */
-final class Driver {
+public final class Driver {
     /** The rate of paced scenarios, in records per second. */
-    static final int PACED_PER_SECOND = 1_000;
+    public static final int PACED_PER_SECOND = 1_000;
 
     /** The repetitions of each measurement in the batch scenario. The median is reported. */
     private static final int ROUNDS = 3;
@@ -71,7 +71,7 @@ final class Driver {
     }
 
     /** Waits for background work, such as elections and deletions, so that the next measurement does not pay for it. */
-    static void awaitIdle(String label, List<Long> serverPids) throws Exception {
+    public static void awaitIdle(String label, List<Long> serverPids) throws Exception {
         for (int waitedMillis = 0; waitedMillis < IDLE_WAIT_MILLIS_MAX; waitedMillis += IDLE_SAMPLE_MILLIS) {
             double cpuSeconds = ProcessUsage.of(serverPids).cpuSeconds();
             Thread.sleep(IDLE_SAMPLE_MILLIS);
@@ -194,7 +194,7 @@ final class Driver {
     }
 
     /** Sends records and waits until they are acknowledged. */
-    static void send(LoadClient.Sender sender, int first, int count) throws Exception {
+    public static void send(LoadClient.Sender sender, int first, int count) throws Exception {
         CountDownLatch remaining = new CountDownLatch(count);
         AtomicReference<@Nullable Throwable> problem = new AtomicReference<>();
         for (int i = first; i < first + count; i++) {

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.function.IntConsumer;
 
 /** One system's Java client, configured as a careful user of that system would. */
-interface LoadClient extends AutoCloseable {
+public interface LoadClient extends AutoCloseable {
     /** The maximum batch size. */
     int BATCH_BYTES_MAX = 256 * 1024;
 

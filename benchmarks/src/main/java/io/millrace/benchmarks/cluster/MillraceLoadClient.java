@@ -23,7 +23,7 @@ import java.util.function.IntConsumer;
  * The Millrace client. Its producer is idempotent and, like Kafka's, has as many batches in flight as idempotence
  * allows. That is as many bytes as with the default settings.
  */
-final class MillraceLoadClient implements LoadClient {
+public final class MillraceLoadClient implements LoadClient {
     private final Map<String, String> topicSettings;
     private final MillraceClient client;
 
@@ -33,7 +33,7 @@ final class MillraceLoadClient implements LoadClient {
      * @param transport not {@code AUTO}, whose fallback would change what is measured
      * @param flushed whether records are flushed to disk before they are acknowledged
      */
-    MillraceLoadClient(String bootstrap, Transport transport, boolean flushed) {
+    public MillraceLoadClient(String bootstrap, Transport transport, boolean flushed) {
         this(MillraceClient.builder().bootstrap(bootstrap), transport, flushed);
     }
 
@@ -42,7 +42,7 @@ final class MillraceLoadClient implements LoadClient {
         client = builder.transport(transport).timeout(Duration.ofSeconds(60)).build();
     }
 
-    MillraceClient client() {
+    public MillraceClient client() {
         return client;
     }
 

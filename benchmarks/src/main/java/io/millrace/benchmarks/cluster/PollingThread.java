@@ -4,9 +4,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** A thread that polls a consumer until it is closed, and then closes the consumer. */
-final class PollingThread implements LoadClient.Receiver {
+public final class PollingThread implements LoadClient.Receiver {
     /** One poll, including the processing of its records. */
-    interface Poll {
+    public interface Poll {
         void records(Duration waitMax) throws Exception;
     }
 
@@ -17,7 +17,7 @@ final class PollingThread implements LoadClient.Receiver {
     private volatile boolean stopping;
 
     /** Starts the thread. */
-    PollingThread(AutoCloseable consumer, Poll poll) {
+    public PollingThread(AutoCloseable consumer, Poll poll) {
         thread = new Thread(() -> run(consumer, poll), "consumer");
         thread.start();
     }
@@ -33,7 +33,7 @@ final class PollingThread implements LoadClient.Receiver {
     }
 
     /** Does not wait, so that many consumers can stop at once. */
-    void requestStop() {
+    public void requestStop() {
         stopping = true;
     }
 

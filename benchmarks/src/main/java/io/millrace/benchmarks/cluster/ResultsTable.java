@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Locale;
 
 /** The results as a Markdown table that is also readable as plain text. */
-final class ResultsTable {
+public final class ResultsTable {
     private ResultsTable() {}
 
     /**
@@ -47,7 +47,7 @@ final class ResultsTable {
         return row;
     }
 
-    static String markdown(List<List<String>> rows) {
+    public static String markdown(List<List<String>> rows) {
         int columns = rows.get(0).size();
         int[] widths = new int[columns];
         for (List<String> row : rows) {

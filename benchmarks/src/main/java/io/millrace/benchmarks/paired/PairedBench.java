@@ -1,0 +1,118 @@
+package io.millrace.benchmarks.paired;
+import io.millrace.benchmarks.cluster.Spread;
+import java.util.ArrayList;
+import java.nio.file.Files;
+import java.util.Locale;
+import io.millrace.benchmarks.cluster.ResultsTable;
+import io.millrace.benchmarks.cluster.BenchMain;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.concurrent.Callable;
+import io.millrace.benchmarks.servers.MillraceCluster;
+import java.util.List;
+import java.util.Deque;
+import java.io.IOException;
+import java.util.Map;
+import java.nio.file.Path;
+import java.util.concurrent.ConcurrentLinkedDeque;
+
+import picocli.CommandLine.Option;
+
+/** A command that compares cases with their baselines, and stops its servers when the process exits. */
+abstract class PairedBench implements Callable<Integer> {
+    @Option(names = "--runs", paramLabel = "N", description = "Interleaved runs, after the warm-up. Default: 3.")
+    private int runs = 3;
+
+    @Option(names = "--seconds", paramLabel = "N", description = "Duration of a producer's run. Default: 5.")
+    int seconds = 5;
+
+    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+27. Default: 9692.")
+    int basePort = 9_692;
+
+    @SuppressWarnings("NullAway.Init") // Set by picocli.
+    @Option(names = "--home", paramLabel = "DIR", required = true, hidden = true)
+    private Path home;
+
+    private final Deque<AutoCloseable> resources = new ConcurrentLinkedDeque<>();
+
+    abstract void measure() throws Exception;
+
+    @Override
+    public final Integer call() throws Exception {
+        Runtime.getRuntime().addShutdownHook(new Thread(this::stop));
+        measure();
+        return 0;
+    }
+
+    Path newDirectory() throws IOException {
+        Path directory = Files.createTempDirectory("millrace-bench-");
+        resources.push(() -> BenchMain.delete(directory));
+        return directory;
+    }
+
+    MillraceCluster startCluster(String javaOptions, Path directory) throws Exception {
+        MillraceCluster cluster = closeLater(new MillraceCluster(home, javaOptions, directory, basePort, false));
+        cluster.start();
+        return cluster;
+    }
+
+    /** One run of a case or of its baseline, which returns its figures by name. */
+    interface Run {
+        Map<String, Double> measure(boolean baseline) throws Exception;
+    }
+
+    /** Runs pairs in alternating order, and prints a table. A ratio is computed within each pair. */
+    void compare(String name, int warmUps, String subject, String baseline, Run run) throws Exception {
+        Map<String, List<Double>> subjects = new TreeMap<>();
+        Map<String, List<Double>> baselines = new TreeMap<>();
+        for (int pair = -warmUps; pair < runs; pair++) {
+            for (boolean isBaseline : List.of(pair % 2 == 0, pair % 2 != 0)) {
+                Map<String, Double> figures = new TreeMap<>(run.measure(isBaseline));
+                BenchMain.log(
+                        "%s, %s%s: %s",
+                        name,
+                        isBaseline ? baseline : subject,
+                        pair < 0 ? " (warm-up)" : "",
+                        figures.values().stream()
+                                .map(value -> String.format(Locale.ROOT, "%.2f", value))
+                                .toList());
+                if (pair >= 0) {
+                    figures.forEach((figure, value) -> (isBaseline ? baselines : subjects)
+                            .computeIfAbsent(figure, key -> new ArrayList<>())
+                            .add(value));
+                }
+            }
+        }
+        List<List<String>> rows = new ArrayList<>(List.of(List.of(name, subject, baseline, "ratio")));
+        subjects.forEach((figure, values) -> {
+            List<Double> divisors = baselines.getOrDefault(figure, List.of());
+            List<Double> ratios = IntStream.range(0, divisors.size())
+                    .mapToObj(i -> values.get(i) / divisors.get(i))
+                    .toList();
+            rows.add(List.of(figure, format(values), format(divisors), format(ratios)));
+        });
+        System.out.println("\n" + ResultsTable.markdown(rows));
+    }
+
+    private static String format(List<Double> values) {
+        return Spread.of(values)
+                .map(spread ->
+                        String.format(Locale.ROOT, "%,.2f (%,.2f–%,.2f)", spread.median(), spread.min(), spread.max()))
+                .orElse("–");
+    }
+
+    <T extends AutoCloseable> T closeLater(T resource) {
+        resources.push(resource);
+        return resource;
+    }
+
+    synchronized void stop() {
+        while (!resources.isEmpty()) {
+            try {
+                resources.pop().close();
+            } catch (Exception e) {
+                BenchMain.log("cannot stop a server or a client: %s", e);
+            }
+        }
+    }
+}
