@@ -551,6 +551,7 @@ Try next:
 
 Stop, keeping the data:  $millrace quickstart stop$where
 
+Schema registry:  http${secure:+s}://localhost:$(http_port 1)
 Web console:  http${secure:+s}://localhost:$(http_port 1)/
 EOF
   [ -z "$secure" ] || cat <<EOF

@@ -7,7 +7,7 @@
 #   docker compose -f deploy/compose/compose.yaml up -d
 #   bin/millrace context use compose && bin/millrace cluster status
 #
-# The console is at https://localhost:9192.
+# The console and the schema registry are at https://localhost:9192.
 name: millrace
 
 x-broker: &broker

@@ -30,5 +30,10 @@ data:
       cluster.bind-host = "0.0.0.0"
       client.host = "0.0.0.0"
       http.host = "0.0.0.0"
+      {{- $clients := printf "%s-clients" .Release.Name }}
+      {{- $qualified := printf "%s.%s" $clients .Release.Namespace }}
+      http.allowed-hosts = [
+        "{{ $clients }}", "{{ $qualified }}", "{{ $qualified }}.svc", "{{ $qualified }}.svc.cluster.local"
+      ]
     }
     {{- .Values.config | nindent 4 }}

@@ -24,3 +24,4 @@ spec:
   selector: {{ include "millrace.labels" . }}
   ports:
     - {name: client, port: 9092}
+    - {name: schema-registry, port: 9192}

@@ -1,4 +1,5 @@
 package io.millrace.broker.listener.http;
+import akka.http.javadsl.model.AttributeKey;
 
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
@@ -10,6 +11,9 @@ import java.util.Map;
 
 /** The error responses of the HTTP API. */
 final class ErrorResponses {
+    /** The content of an error response, for paths that have another error format. */
+    static final AttributeKey<ErrorBody> BODY = AttributeKey.create("millrace-error", ErrorBody.class);
+
     private static final int MESSAGE_LENGTH_MAX = 1_000;
     private static final List<HttpHeader> CHALLENGES = List.of(
             RawHeader.create("WWW-Authenticate", "Basic realm=\"millrace\", charset=\"UTF-8\""),
@@ -20,7 +24,7 @@ final class ErrorResponses {
     private ErrorResponses() {}
 
     static HttpResponse of(int status, String reason, String message) {
-        return Json.of(status, new ErrorBody(reason, ClientText.escape(message, MESSAGE_LENGTH_MAX), Map.of()));
+        return of(status, new ErrorBody(reason, ClientText.escape(message, MESSAGE_LENGTH_MAX), Map.of()));
     }
 
     /** Maps an exception to the same error that a gRPC client would get, with the corresponding HTTP status. */
@@ -29,9 +33,13 @@ final class ErrorResponses {
             return of(httpException.status, httpException.reason, String.valueOf(httpException.getMessage()));
         }
         HttpErrors.HttpError error = HttpErrors.of(thrown);
-        HttpResponse response = Json.of(
+        HttpResponse response = of(
                 error.status(), new ErrorBody(error.reason(), error.message(), ProtoJson.errorData(error.data())));
         return response.status().equals(StatusCodes.UNAUTHORIZED) ? response.addHeaders(CHALLENGES) : response;
+    }
+
+    private static HttpResponse of(int status, ErrorBody body) {
+        return Json.of(status, body).addAttribute(BODY, body);
     }
 
     /** An error that exists only in the HTTP API. */

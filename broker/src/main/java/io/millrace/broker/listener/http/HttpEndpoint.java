@@ -1,4 +1,5 @@
 package io.millrace.broker.listener.http;
+import akka.http.javadsl.model.Uri;
 
 import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
@@ -39,9 +40,9 @@ record HttpEndpoint(
      * A request to an endpoint.
      *
      * @param parameters the path parameters, in order
-     * @param body the body of a POST, otherwise empty
+     * @param body the body of a POST or PUT, otherwise empty
      */
-    record Request(RequestContext caller, List<String> parameters, String body) {
+    record Request(RequestContext caller, List<String> parameters, Uri uri, String body) {
         Request {
             parameters = List.copyOf(parameters);
         }

@@ -6,7 +6,7 @@ import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
-import akka.http.javadsl.model.MediaTypes;
+import akka.http.javadsl.model.MediaType;
 import akka.http.javadsl.model.headers.Allow;
 import akka.http.javadsl.server.AllDirectives;
 import akka.http.javadsl.server.Route;
@@ -35,10 +35,12 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                 .get(ManagementBackend.class)
                 .orElseThrow(() -> new IllegalStateException("the actor system does not belong to a broker"))
                 .components();
-        this.endpoints = endpoints(components);
+        this.endpoints = new ArrayList<>(endpoints(components));
+        this.endpoints.addAll(new RegistryEndpoints(components.apis().schemas()).endpoints());
         this.allowsChanges = components.allowsChanges();
     }
 
+    /** Returns the endpoints of the OpenAPI document. Confluent specifies those of the schema registry. */
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
         List<HttpEndpoint> all = new ArrayList<>(ProbeEndpoints.endpoints(components));
         all.addAll(ClusterEndpoints.endpoints(components.apis().inspection()));
@@ -75,7 +77,8 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         }
         return CompletableFuture.completedFuture(
                 otherMethods.isEmpty()
-                        ? ErrorResponses.of(404, "NOT_FOUND", "no such endpoint")
+                        ? RegistryResponses.unsupported(segments)
+                                .orElseGet(() -> ErrorResponses.of(404, "NOT_FOUND", "no such endpoint"))
                         : wrongMethod(otherMethods));
     }
 
@@ -83,12 +86,12 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
             HttpEndpoint endpoint, List<String> parameters, HttpRequest request) {
         try {
             String body = "";
-            if (endpoint.method().equals(HttpMethods.POST)) {
+            if (!endpoint.method().equals(HttpMethods.GET)) {
                 checkMayChange(request, allowsChanges || !endpoint.isChange());
                 body = ((HttpEntity.Strict) request.entity()).getData().utf8String(); // see ManagementServer
             }
             return endpoint.handler()
-                    .handle(new HttpEndpoint.Request(ManagementServer.callerOf(request), parameters, body));
+                    .handle(new HttpEndpoint.Request(ManagementServer.callerOf(request), parameters, request.getUri(), body));
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -97,7 +100,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     /**
      * Checks that a request may change the cluster. A browser resends passwords and client certificates, so
      * cross-site request forgery must be prevented. A browser sends JSON to another site only after a CORS preflight
-     * request, which this server does not grant. The same holds for the console's own header.
+     * request, which this server does not grant. The same holds for DELETE and for the console's own header.
      */
     static void checkMayChange(HttpRequest request, boolean allowsChanges) {
         if (!allowsChanges) {
@@ -110,7 +113,9 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                     "CHANGES_NOT_ALLOWED",
                     "requests from web pages need the header " + BrowserSessions.TOKEN_HEADER);
         }
-        if (!request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
+        MediaType type = request.entity().getContentType().mediaType();
+        boolean isJson = type.isApplication() && (type.subType().equals("json") || type.subType().endsWith("+json"));
+        if (!isJson && !request.method().equals(HttpMethods.DELETE)) {
             throw new ErrorResponses.HttpException(
                     415, "UNSUPPORTED_MEDIA_TYPE", "the request must have Content-Type: application/json");
         }

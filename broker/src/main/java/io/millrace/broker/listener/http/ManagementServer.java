@@ -186,7 +186,8 @@ public final class ManagementServer {
                 })
                 .mapAsync(1, request -> {
                     markUsed(connection);
-                    return handle(request, connection).thenApply(response -> forBrowsers(request, response));
+                    return handle(request, connection)
+                            .thenApply(response -> forBrowsers(request, RegistryResponses.adapt(request, response)));
                 });
     }
 

@@ -5,6 +5,8 @@
  *
  * <p>Most endpoints are RPCs, which {@code Transcoder} serves as their {@code .proto} files declare. {@code
  * OpenApiDocument} describes all of them. Responses and errors are JSON, with the same error reasons as in gRPC.
+ *
+ * <p>{@code RegistryEndpoints} adds the paths of Confluent's Schema Registry, which have their own error format.
  */
 @NullMarked
 package io.millrace.broker.listener.http;

@@ -1,0 +1,202 @@
+package io.millrace.broker.listener.http;
+import io.millrace.node.error.SchemaErrorCode;
+import static io.millrace.node.error.SchemaErrorCode.SCHEMA_NOT_FOUND;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_SUBJECT;
+import static io.millrace.node.error.SchemaErrorCode.NOT_PERMITTED;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_MODE;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_COMPATIBILITY;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_VERSION;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_SCHEMA;
+import java.nio.charset.StandardCharsets;
+import io.millrace.node.error.ApiError;
+import java.util.Optional;
+import java.util.stream.StreamSupport;
+import io.millrace.partition.dispatch.Tenant;
+import java.util.concurrent.CompletionStage;
+import java.util.EnumSet;
+import io.millrace.api.request.RequestContext;
+import java.util.stream.Stream;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.function.BiFunction;
+import io.millrace.partition.net.ClientText;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.Set;
+import java.util.List;
+import io.millrace.protocol.v1.SchemaConfig;
+import io.millrace.protocol.v1.SchemaReference;
+import io.millrace.protocol.v1.SchemaDefinition;
+import akka.http.scaladsl.model.IllegalUriException;
+import akka.http.javadsl.model.Query;
+
+/** A request to the schema registry's REST API. An accessor throws Confluent's error code if its part is invalid. */
+final class RegistryRequest {
+    private static final int LATEST = -1;
+    
+
+    /** Ignoring these would mislead a client, for example into believing that a rule encrypts its records. */
+    private static final List<String> UNSUPPORTED_FIELDS = List.of(
+            "ruleSet", "metadata", "schemaTagsToAdd", "schemaTagsToRemove", "alias", "compatibilityGroup",
+            "compatibilityPolicy", "defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet");
+
+    private final HttpEndpoint.Request http;
+    private final Tenant tenant = Tenant.current();
+    private final Query query;
+    private final JsonNode body;
+
+    RegistryRequest(HttpEndpoint.Request http) {
+        this.http = http;
+        try {
+            this.query = http.uri().query();
+        } catch (IllegalUriException e) {
+            throw new ApiError.InvalidRequest("query", "must be URL-encoded").asException();
+        }
+        this.body = Json.read(http.body().isEmpty() ? "{}" : http.body(), JsonNode.class);
+        for (String field : UNSUPPORTED_FIELDS) {
+            if (hasContent(body.path(field))) {
+                throw NOT_PERMITTED.exception("'" + field + "' is not supported, because Millrace has no data rules,"
+                        + " metadata or aliases; remove it from the request");
+            }
+        }
+    }
+
+    private static boolean hasContent(JsonNode node) {
+        return node.isValueNode()
+                ? !node.asText("").isEmpty()
+                : StreamSupport.stream(node.spliterator(), false).anyMatch(RegistryRequest::hasContent);
+    }
+
+    /** Calls the API as the request's caller and tenant, from any thread. */
+    <Q, R> CompletionStage<R> call(BiFunction<Q, RequestContext, CompletionStage<R>> method, Q request) {
+        return CompletableFuture.completedFuture(request)
+                .thenCompose(argument -> tenant.call(() -> method.apply(argument, http.caller())));
+    }
+
+    /** Returns the subject in the path, or the empty string for the whole registry. */
+    String subject() {
+        return http.parameters().isEmpty() ? "" : withoutContext(http.parameter(0));
+    }
+
+    String subjectPrefix() {
+        // The wildcard selects all contexts, and there is only the default one.
+        return withoutContext(query.getOrElse("subjectPrefix", "").replaceFirst("^:[*.]:", ""));
+    }
+
+    private static String withoutContext(String qualified) {
+        String subject = qualified.replaceFirst("^:\\.:(?=.)", "");
+        if (subject.startsWith(":.")) {
+            throw INVALID_SUBJECT.exception("contexts are not supported; remove the context from '" + subject + "'");
+        }
+        return subject;
+    }
+
+    int id() {
+        return number(http.parameter(0))
+                .filter(id -> id > 0)
+                .orElseThrow(() -> SCHEMA_NOT_FOUND.exception("there is no schema with id '" + http.parameter(0) + "'"));
+    }
+
+    /** Returns the version in the path, -1 for the latest, or 0 if the path has none. */
+    int version() {
+        return http.parameters().size() < 2 ? 0 : parseVersion(http.parameter(1));
+    }
+
+    private static int parseVersion(String text) {
+        return (text.equals("latest") ? Optional.of(LATEST) : number(text))
+                .filter(version -> version > 0 || version == LATEST)
+                .orElseThrow(() -> INVALID_VERSION.exception("version '" + text + "' must be positive or 'latest'"));
+    }
+
+    boolean flag(String name) {
+        return Boolean.parseBoolean(query.getOrElse(name, ""));
+    }
+
+    boolean includesDeleted() {
+        return flag("deleted") || flag("deletedOnly");
+    }
+
+    boolean wantsSerialized() {
+        return query.getOrElse("format", "").equalsIgnoreCase("serialized");
+    }
+
+    /** Applies {@code offset} and {@code limit}. A limit below 1 means no limit. */
+    <T> List<T> page(Stream<T> all) {
+        int limit = count("limit", query.getOrElse("limit", "0"));
+        return all.skip(count("offset", query.getOrElse("offset", "0")))
+                .limit(limit == 0 ? Integer.MAX_VALUE : limit)
+                .toList();
+    }
+
+    /** Returns the id or version of an import, or 0 if the body has none. */
+    int imported(String field) {
+        return count(field, body.path(field).asText("0"));
+    }
+
+    /** Clients send -1 for an absent number, which becomes 0. */
+    private static int count(String name, String text) {
+        return number(text)
+                .map(value -> Math.max(0, value))
+                .orElseThrow(() -> new ApiError.InvalidRequest(name, "must be a 32-bit integer").asException());
+    }
+
+    private static Optional<Integer> number(String text) {
+        try {
+            return Optional.of(Integer.parseInt(text));
+        } catch (NumberFormatException e) {
+            return Optional.empty();
+        }
+    }
+
+    SchemaDefinition schema() {
+        var schema = SchemaDefinition.newBuilder().setText(text(body, "schema"));
+        constant("schemaType", SchemaDefinition.Type.UNRECOGNIZED, INVALID_SCHEMA).ifPresent(schema::setType);
+        for (JsonNode reference : body.path("references")) {
+            schema.addReferences(SchemaReference.newBuilder()
+                    .setName(text(reference, "name"))
+                    .setSubject(withoutContext(text(reference, "subject")))
+                    .setVersion(parseVersion(reference.path("version").asText())));
+        }
+        return schema.build();
+    }
+
+    private static String text(JsonNode object, String field) {
+        String text = object.path(field).textValue();
+        // Protobuf would store an unpaired surrogate as a question mark.
+        if (text == null || !StandardCharsets.UTF_8.newEncoder().canEncode(text)) {
+            throw INVALID_SCHEMA.exception("the field '" + field + "' must be a string of valid Unicode");
+        }
+        return text;
+    }
+
+    SchemaConfig config() {
+        var config = SchemaConfig.newBuilder();
+        String field = body.hasNonNull("compatibility") ? "compatibility" : "compatibilityLevel";
+        constant(field, SchemaConfig.Compatibility.UNRECOGNIZED, INVALID_COMPATIBILITY)
+                .ifPresent(config::setCompatibility);
+        if (body.hasNonNull("normalize")) {
+            config.setNormalize(body.path("normalize").asBoolean());
+        } else if (!config.hasCompatibility()) {
+            throw INVALID_COMPATIBILITY.exception("the request needs the field 'compatibility' or 'normalize'");
+        }
+        return config.build();
+    }
+
+    SchemaConfig mode() {
+        return constant("mode", SchemaConfig.Mode.UNRECOGNIZED, INVALID_MODE)
+                .map(mode -> SchemaConfig.newBuilder().setMode(mode).build())
+                .orElseThrow(() -> INVALID_MODE.exception("the request needs the field 'mode'"));
+    }
+
+    /** Parses an optional field as any constant of a Protobuf enum, except the given one. */
+    private <E extends Enum<E>> Optional<E> constant(String field, E unrecognized, SchemaErrorCode code) {
+        String name = body.path(field).asText("");
+        Set<E> valid = EnumSet.complementOf(EnumSet.of(unrecognized));
+        Optional<E> found = valid.stream().filter(value -> value.name().equalsIgnoreCase(name)).findFirst();
+        if (found.isEmpty() && !name.isEmpty()) {
+            throw code.exception(field + " '" + ClientText.escape(name) + "' is invalid; use one of " + valid);
+        }
+        return found;
+    }
+
+    
+}

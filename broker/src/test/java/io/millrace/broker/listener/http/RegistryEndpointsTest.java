@@ -1,0 +1,167 @@
+package io.millrace.broker.listener.http;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.provider.CsvSource;
+import io.millrace.broker.SingleBrokerTestBase;
+import org.junit.jupiter.api.Test;
+import com.fasterxml.jackson.databind.JsonNode;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.millrace.node.error.ApiError;
+import java.util.Base64;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
+import java.net.http.HttpResponse;
+import java.net.http.HttpRequest;
+import java.net.http.HttpClient;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/** Tests the translation of the registry's REST API. JSON is written with single quotes. See also .ci/schemas. */
+class RegistryEndpointsTest extends SingleBrokerTestBase {
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final HttpClient CLIENT = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private static final String TYPE = "application/vnd.schemaregistry.v1+json";
+    private static final String INT = "{'schema':'\\'int\\''}";
+    private static final String LONG = "{'schema':'\\'long\\''}";
+
+    /** Sends a request of the form {@code METHOD PATH [BODY]}. */
+    private static HttpResponse<String> send(String line, String... header) throws Exception {
+        String[] parts = line.replace('\'', '"').split(" ", 3);
+        var request = HttpRequest.newBuilder(broker.httpUri(parts[1]))
+                .method(parts[0], HttpRequest.BodyPublishers.ofString(parts.length > 2 ? parts[2] : ""));
+        if (parts.length > 2) {
+            request.header("Content-Type", TYPE);
+        }
+        if (header.length > 0) {
+            request.setHeader(header[0], header[1]);
+        }
+        return CLIENT.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    }
+
+    private static JsonNode ok(String line) throws Exception {
+        HttpResponse<String> response = send(line);
+        assertThat(response.statusCode()).as("%s: %s", line, response.body()).isEqualTo(200);
+        assertThat(response.headers().firstValue("Content-Type")).contains(TYPE);
+        return JSON.readTree(response.body());
+    }
+
+    private static void expect(String line, String json) throws Exception {
+        assertThat(ok(line)).as(line).isEqualTo(JSON.readTree(json.replace('\'', '"')));
+    }
+
+    private static void refused(int code, String line, String... header) throws Exception {
+        HttpResponse<String> response = send(line, header);
+        assertThat(JSON.readTree(response.body()).path("error_code").asText())
+                .as("%s: %s", line, response.body())
+                .isEqualTo("" + code)
+                .startsWith("" + response.statusCode());
+    }
+
+    @Test
+    void subjectWithASlashEvolvesAndIsDeleted() throws Exception {
+        String subject = "/subjects/a%2Fb";
+        JsonNode id = ok("POST " + subject + "/versions " + INT).get("id");
+        String first = "{'subject':'a/b','version':1,'id':" + id + ",'schema':'\\'int\\''}";
+        expect("POST " + subject + " " + INT, first);
+        expect("GET " + subject + "/versions/latest", first);
+        expect("GET /schemas/ids/" + id + "?subject=a%2Fb", INT);
+        expect("GET /schemas/ids/" + id + "/schema", "'int'");
+        expect("GET /schemas/ids/" + id + "/subjects", "['a/b']");
+        expect("GET /schemas/ids/" + id + "/versions", "[{'subject':'a/b','version':1}]");
+
+        expect("POST /compatibility" + subject + "/versions " + LONG, "{'is_compatible':true}");
+        ok("POST " + subject + "/versions " + LONG);
+        assertThat(ok("POST /compatibility" + subject + "/versions/2?verbose=True " + INT).get("messages")).hasSize(1);
+        refused(409, "POST " + subject + "/versions {'schema':'\\'string\\''}");
+        expect("GET " + subject + "/versions?offset=1&limit=-1", "[2]");
+        expect("GET /schemas?subjectPrefix=a/&limit=1", "[" + first + "]");
+        assertThat(ok("GET /schemas?subjectPrefix=a/")).hasSize(2);
+
+        expect("DELETE " + subject + "/versions/latest", "2");
+        expect("GET " + subject + "/versions?deletedOnly=true", "[2]");
+        expect("GET /subjects?subjectPrefix=a/&deletedOnly=true", "[]");
+        refused(40405, "DELETE " + subject + "?permanent=true");
+        expect("DELETE " + subject, "[1]");
+        expect("GET /schemas?subjectPrefix=a/", "[]");
+        expect("GET /subjects?subjectPrefix=:*:a/&deleted=true", "['a/b']");
+        expect("DELETE " + subject + "?permanent=true", "[1,2]");
+    }
+
+    @Test
+    void protobufIsServedAsTextOrDescriptorWithItsReferences() throws Exception {
+        ok("POST /subjects/part/versions {'schemaType':'PROTOBUF','schema':'message Part {}'}");
+        String rest = "','schemaType':'PROTOBUF','references':[{'name':'p.proto','subject':'part','version':1}]}";
+        String whole = "{'schema':'import \\'p.proto\\'; message Whole { optional Part part = 1; }" + rest;
+        JsonNode id = ok("POST /subjects/whole/versions " + whole).get("id");
+        String descriptor = ok("GET /subjects/whole/versions/1?format=serialized").get("schema").asText();
+
+        assertThat(FileDescriptorProto.parseFrom(Base64.getDecoder().decode(descriptor)).getDependencyList())
+                .containsExactly("p.proto");
+        expect("GET /schemas/ids/" + id + "?format=serialized", "{'schema':'" + descriptor + rest);
+        // Serializers with use.schema.id do this.
+        assertThat(ok("POST /subjects/whole {'schema':'" + descriptor + rest).get("id")).isEqualTo(id);
+        assertThat(send("GET /subjects/whole/versions/1/schema").body()).contains("message Whole");
+        expect("GET /subjects/part/versions/1/referencedby", "[" + id + "]");
+        refused(42206, "DELETE /subjects/part");
+    }
+
+    @Test
+    void settingsOfASubjectOverrideThoseOfTheRegistry() throws Exception {
+        expect("GET /config/c?defaultToGlobal=true", "{'compatibilityLevel':'BACKWARD'}");
+        expect("PUT /config/c {'compatibility':'full','normalize':true}", "{'compatibility':'FULL','normalize':true}");
+        expect("GET /config", "{'compatibilityLevel':'BACKWARD'}");
+        expect("DELETE /config/c", "{'compatibilityLevel':'FULL','normalize':true}");
+        refused(40408, "GET /config/c");
+
+        ok("POST /subjects/c/versions {'schema':'\\'float\\'','id':-1,'metadata':{'tags':{}},'ruleSet':null}");
+        refused(42205, "PUT /mode/c {'mode':'IMPORT'}");
+        expect("PUT /mode/c?force=true {'mode':'IMPORT'}", "{'mode':'IMPORT'}");
+        expect("POST /subjects/c/versions {'schema':'\\'bytes\\'','id':700,'version':7}", "{'id':700}");
+        expect("GET /subjects/:.:c/versions", "[1,7]");
+        expect("DELETE /mode/c", "{'mode':'IMPORT'}");
+        refused(40409, "GET /mode/c");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {
+        "40401|GET /subjects/x/versions",
+        "40403|GET /schemas/ids/99999/versions",
+        "40403|GET /schemas/ids/0/subjects",
+        "42202|DELETE /subjects/x/versions/0",
+        "42201|POST /subjects/x/versions {'schema':{}}",
+        "42201|POST /subjects/x/versions {'schema':'{'}",
+        "42201|POST /subjects/x/versions {'schema':'{}','schemaType':'UNRECOGNIZED'}",
+        "42203|PUT /config {'compatibility':'SIDEWAYS'}",
+        "42204|PUT /mode []",
+        "42205|POST /subjects/x/versions {'schema':'{}','ruleSet':{'domainRules':[{'name':'encrypt'}]}}",
+        "42208|GET /subjects/:.other:x/versions",
+        "42208|DELETE /config/:.:",
+        "400|POST /subjects/x {",
+        "400|GET /subjects?limit=many",
+        "405|DELETE /subjects",
+        "501|GET /exporters"
+    })
+    void invalidRequestGetsTheStandardCode(int code, String line) throws Exception {
+        refused(code, line);
+    }
+
+    @Test
+    void webPagesCannotChangeTheRegistry() throws Exception {
+        refused(415, "POST /subjects/x/versions " + INT, "Content-Type", "text/plain");
+        refused(40301, "DELETE /subjects/x", "Origin", "http://evil.example");
+        refused(40301, "DELETE /subjects/x", "Origin", broker.httpUri("").toString());
+    }
+
+    @Test
+    void responseHasTheAcceptedType() throws Exception {
+        assertThat(send("GET /schemas/types", "Accept", "application/json").headers().firstValue("Content-Type"))
+                .contains("application/json");
+    }
+
+    @Test
+    void temporaryErrorsKeepAStatusThatClientsRetry() {
+        var request = akka.http.javadsl.model.HttpRequest.GET("/subjects");
+        assertThat(Stream.of(ApiError.BrokerNotReady.STOPPING, new ApiError.Overloaded("memory", 1))
+                        .map(error -> RegistryResponses.adapt(request, ErrorResponses.of(error.asException()))))
+                .extracting(response -> response.status().intValue())
+                .containsExactly(503, 429);
+    }
+}
