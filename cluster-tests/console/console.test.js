@@ -29,6 +29,15 @@ const produce = (partition, values, transaction) => grpc('MessageService/Produce
   topic: TOPIC, partition, transaction, records: { records: values.map(value => ({ value: base64(value) })) },
 });
 
+const SUBJECT = `shop/${QUEUE}`;
+const ID_FIELD = { name: 'id', type: 'long' };
+const register = (fields, references) => grpc('SchemaService/RegisterSchema', {
+  subject: SUBJECT, schema: { text: JSON.stringify({ type: 'record', name: `Order_${RUN}`, fields }), references },
+});
+const varint = value => value < 128n ? [Number(value)] : [Number(value & 127n) | 128, ...varint(value >> 7n)];
+const avroLong = positive => varint(2n * positive);
+const framed = (id, ...payload) => [0, 0, 0, id >> 8, id & 255, ...payload];
+
 let browser, page;
 const violations = [];
 
@@ -258,6 +267,51 @@ test('a message is traced by its key, and its partition shows the Raft state', a
   await see(/^120$/, row(`${TOPIC}-1`));
 });
 
+test('records with a schema are decoded in the browser, the live tail and a trace', async () => {
+  register([ID_FIELD]);
+  const { id } = register([ID_FIELD, { name: 'note', type: 'string', default: '', doc: PAYLOAD }]);
+  const order = note => framed(id, ...avroLong(2n ** 53n + 1n), ...avroLong(BigInt(note.length)), ...Buffer.from(note));
+  await open(`topics/${TOPIC}/messages?from=live&partition=2`);
+  await see('Waiting for new messages');
+  produce(2, [order(PAYLOAD), order('long'.repeat(5000)), framed(id, 2, 100, ...Buffer.from('broken')), framed(9999)]);
+  await see(`{"id":9007199254740993,"note":"${PAYLOAD}"}`);
+  await page.getByTitle(/9999/).waitFor();
+  await click('View', row('broken'));
+  await see(/^Not decoded: ./, region('Value'));
+  await click('Close');
+  await click('View', row('longlong'));
+  await follow('Where is this message?');
+  await see('only the start of the data');
+  await follow('Browse from here');
+  await see('"note":"longlong');
+  await search({ Start: 'Newest' });
+  await click('View', row(PAYLOAD));
+  await click('Hex', region('Value'));
+  await see('82 80 80 80');
+  await follow('Where is this message?');
+  await see(`"id": 9007199254740993, "note": "${PAYLOAD}"`, region('Message'));
+  await follow(`Schema ${id}`);
+  await see(`"doc": "${PAYLOAD}"`, region('Avro'));
+  await see(SUBJECT, row('Version 2'));
+});
+
+test('a subject shows its compatibility level, its references and the changes between versions', async () => {
+  const schema = { text: '{"type":"enum","name":"Region","symbols":["EU"]}' };
+  grpc('SchemaService/RegisterSchema', { subject: `region-${RUN}`, schema });
+  register([ID_FIELD, { name: 'region', type: 'Region', default: 'EU' }],
+    [{ name: 'Region', subject: `region-${RUN}`, version: 1 }]);
+  await follow('Schemas');
+  await follow(SUBJECT);
+  await see('Backward');
+  await see('"name": "region"', page.locator('ins'));
+  await see(PAYLOAD, page.locator('del'));
+  await fill({ 'Compare with': 'Version 1' });
+  await see('"name": "region"', region('Changes from version 1 to 3').locator('ins'));
+  assert.equal(await page.locator('del').count(), 0);
+  await follow(`region-${RUN}, version 1`);
+  await see(/^Schema \d/, region('Referenced by'));
+});
+
 test('a scheduled message can be cancelled', async () => {
   grpc('SchedulerService/ScheduleMessages', { topic: TOPIC, messages: [{ record: {}, delayMillis: 3_600_000 }] });
   await open(`topics/${TOPIC}/scheduled`);
@@ -301,6 +355,11 @@ test('a user has only the rights of its ACLs, and loses its session with its acc
     await attempt('Delete topic', { "Type the topic's name to confirm": TOPIC });
     await see('Not authorized', dialog());
   });
+  await see('Not decoded', other.getByRole('row').filter({ hasText: 'longlong' }));
+  await perform('Create ACL', { 'Principal': `User:${USER}`, 'Resource type': 'Subject', 'Resource name': SUBJECT });
+  await see(`Subject ${SUBJECT}`, region('ACLs'));
+  await other.reload();
+  await see('"note":"longlong', other);
   await perform('Delete', {}, row(USER).first());
   await see('Log in', other);
   await other.close();

@@ -1,4 +1,5 @@
 package io.millrace.broker;
+import java.util.HashMap;
 
 import static io.millrace.protocol.security.Operation.ALL;
 import static io.millrace.protocol.security.Operation.ALTER_CONFIGS;
@@ -121,6 +122,7 @@ class AuthorizationTest {
             entry("LookUpSchema", SCHEMA),
             entry("CheckSchema", SCHEMA),
             entry("GetSchema", "{'id':1}"),
+            entry("POST /api/v1/actions/decode-payloads", "{'schemaId':1,'payloads':['AA==']}"),
             entry("GetSubjectVersion", "{'subject':'$G'}"),
             entry("DeleteSubject", "{'subject':'$G'}"),
             entry("GetSchemaConfig", "{'subject':'$G'}"),
@@ -464,7 +466,7 @@ class AuthorizationTest {
     /** Most empty requests are invalid, so a denial shows that authorization comes first. */
     @Test
     void authorizationComesBeforeValidation() throws Exception {
-        Map<String, String> naming = Map.of(
+        Map<String, String> naming = new HashMap<>(Map.of(
                 "GetSchema", "{'id':1}",
                 "GetMetadata", "{'topics':['']}",
                 "Subscribe", "{'partitions':[{}]}",
@@ -473,7 +475,9 @@ class AuthorizationTest {
                 "CheckAcl", "{'principal':'?'}",
                 "POST /api/v1/actions/check-acl", "{'principal':'?'}",
                 "POST /api/v1/actions/create-user", "not JSON",
-                "POST /api/v1/loggers", "not JSON");
+                "POST /api/v1/loggers", "not JSON"));
+        naming.put("POST /api/v1/actions/get-schema", body("GetSchema"));
+        naming.put("POST /api/v1/actions/decode-payloads", body("POST /api/v1/actions/decode-payloads"));
         for (var row : table.entrySet()) {
             if (!row.getValue().rights().isEmpty() && !row.getValue().omits()) {
                 String response =

@@ -112,6 +112,14 @@ public final class SchemaApi {
                 : CompletableFuture.completedFuture(schema.getDefinition().getText()));
     }
 
+    /** Converts payloads to JSON. This reveals the schema's fields, so it needs the rights of {@link #getSchema}. */
+    public CompletionStage<PayloadDecoder.Response> decodePayloads(PayloadDecoder.Request request, RequestContext caller) {
+        Call call = new Call(caller);
+        PayloadDecoder decoder = new PayloadDecoder(request.payloads());
+        return call.hold(decoder.sizeBytes(), () -> call.read(request.schemaId())
+                .thenCompose(schema -> call.compute(schema.getSerializedSize(), () -> decoder.decode(Schemas.parse(schema)))));
+    }
+
     public CompletionStage<SubjectVersion> getSubjectVersion(GetSubjectVersionRequest request, RequestContext caller) {
         requireRead(caller, request.getSubject());
         SchemaRequests.checkVersion(request.getVersion());

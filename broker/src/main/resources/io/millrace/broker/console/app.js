@@ -10,6 +10,7 @@ import { Operations } from './pages/operations.js';
 import { Overview } from './pages/overview.js';
 import { Queues } from './pages/queues.js';
 import { Routes } from './pages/routes.js';
+import { Schemas } from './pages/schemas.js';
 import { Security } from './pages/security.js';
 import { Topics } from './pages/topics.js';
 import { Topology } from './pages/topology.js';
@@ -20,6 +21,7 @@ const SECTIONS = [
   ['', 'Overview', Overview],
   ['topology', 'Topology', Topology],
   ['topics', 'Topics', Topics],
+  ['schemas', 'Schemas', Schemas],
   ['groups', 'Consumer groups', Groups],
   ['queues', 'Queues', Queues],
   ['routes', 'Routes', Routes],

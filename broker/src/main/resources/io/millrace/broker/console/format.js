@@ -40,8 +40,11 @@ export function hexDump(data) {
   return lines.join('\n');
 }
 
-/** Indents JSON, or returns null for other text. It keeps each token, because parsing would round 64-bit numbers. */
-export function indentJson(text) {
+/**
+ * Indents JSON. Returns null for other text, or if the result is too long. It keeps each token, because parsing would
+ * round 64-bit numbers.
+ */
+export function indentJson(text, lengthMax) {
   try {
     JSON.parse(text);
   } catch {
@@ -49,12 +52,13 @@ export function indentJson(text) {
   }
   let depth = 0;
   const newLine = step => '\n' + '  '.repeat(Math.min(depth += step, 20));
-  return text.replace(/"(?:[^"\\]|\\.)*"|\[]|{}|[[\]{},:]|\s+/g, token => {
+  const indented = text.replace(/"(?:[^"\\]|\\.)*"|\[]|{}|[[\]{},:]|\s+/g, token => {
     if (token === '{' || token === '[') return token + newLine(1);
     if (token === '}' || token === ']') return newLine(-1) + token;
     if (token === ',') return token + newLine(0);
     return token === ':' ? ': ' : token.trim();
   });
+  return indented.length <= lengthMax ? indented : null;
 }
 
 /** Parses lines of the form name=value into pairs. */

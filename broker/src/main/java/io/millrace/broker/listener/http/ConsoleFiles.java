@@ -27,6 +27,7 @@ final class ConsoleFiles {
             "/", ROOT + "/console/index.html",
             "/console/lib/preact.js", "/META-INF/resources/webjars/preact/10.28.0/dist/preact.module.js",
             "/console/lib/hooks.js", "/META-INF/resources/webjars/preact/10.28.0/hooks/dist/hooks.module.js",
+            "/console/lib/diff.js", "/META-INF/resources/webjars/diff/5.1.0/lib/index.es6.js",
             "/console/lib/htm.js", "/META-INF/resources/_static/htm/3.1.1/dist/htm.module.js",
             "/console/lib/uplot.js", "/META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.esm.js",
             "/console/lib/uplot.css", "/META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.min.css");

@@ -1,4 +1,5 @@
 package io.millrace.broker.listener.http;
+import io.millrace.api.schema.PayloadDecoder;
 
 import akka.NotUsed;
 import akka.http.javadsl.model.ContentTypes;
@@ -55,7 +56,11 @@ final class RecordEndpoints {
                         MessageServiceGrpc.getFetchMethod(),
                         Fetched.class,
                         (request, caller) -> charged(
-                                apis, caller, account -> fetch(apis.fetch(), request.toBuilder(), caller, account))));
+                                apis, caller, account -> fetch(apis.fetch(), request.toBuilder(), caller, account))),
+                HttpEndpoint.query("/api/v1/actions/decode-payloads", request -> apis.schemas()
+                                .decodePayloads(Json.read(request.body(), PayloadDecoder.Request.class), request.caller())
+                                .thenApply(Json::ok))
+                        .returning(PayloadDecoder.Response.class));
     }
 
     private static CompletionStage<Object> produce(

@@ -1,4 +1,5 @@
 package io.millrace.broker.listener.http;
+import io.millrace.protocol.v1.SchemaServiceGrpc;
 
 import static io.millrace.broker.listener.http.Transcoder.rpc;
 
@@ -95,6 +96,10 @@ final class RpcEndpoints {
                 rpc(SchedulerServiceGrpc.getDescribeScheduledMessageMethod(), (request, caller) -> apis.scheduler()
                         .describe(request.getId(), caller)),
                 rpc(SchedulerServiceGrpc.getCancelScheduledMessageMethod(), apis.scheduler()::cancelScheduledMessage),
+                rpc(SchemaServiceGrpc.getGetSchemaMethod(), apis.schemas()::getSchema),
+                rpc(SchemaServiceGrpc.getGetSubjectVersionMethod(), apis.schemas()::getSubjectVersion),
+                rpc(SchemaServiceGrpc.getListSubjectVersionsMethod(), apis.schemas()::listSubjectVersions),
+                rpc(SchemaServiceGrpc.getGetSchemaConfigMethod(), apis.schemas()::getSchemaConfig),
                 rpc(SecurityServiceGrpc.getGetIdentityMethod(), security::getIdentity),
                 rpc(SecurityServiceGrpc.getListUsersMethod(), security::listUsers),
                 rpc(SecurityServiceGrpc.getListAclsMethod(), security::listAcls),

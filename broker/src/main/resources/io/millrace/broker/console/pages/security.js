@@ -5,6 +5,7 @@ import { Action, badge, Card, Check, Empty, Field, html, loaded, Page, Table } f
 const options = constants => Object.fromEntries(constants.split(' ').map(constant => [constant, words(constant)]));
 const OPERATIONS =
   options('READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE ALL');
+const RESOURCE_TYPES = options('TOPIC GROUP TRANSACTIONAL_ID SUBJECT CLUSTER');
 
 const Password = () =>
   html`<${Field} label="Password" name="password" type="password" autocomplete="new-password" required />`;
@@ -53,7 +54,7 @@ function Acls() {
       <${Field} label="Principal" name="principal" initial="User:" required />
       <${Field} label="Permission" name="permission" options=${options('ALLOW DENY')} />
       <${Field} label="Operation" name="operation" options=${OPERATIONS} />
-      <${Field} label="Resource type" name="resourceType" options=${options('TOPIC GROUP TRANSACTIONAL_ID CLUSTER')} />
+      <${Field} label="Resource type" name="resourceType" options=${RESOURCE_TYPES} />
       <${Field} label="Resource name" name="resourceName" hint="* matches all names. Leave it empty for the cluster." />
       <${Field} label="Pattern" name="patternType" options=${options('LITERAL PREFIXED')} />
       <${Field} label="Client IP address" name="host" placeholder="Any" />

@@ -3,8 +3,15 @@ import { query, useLoad } from '../api.js';
 import { sentence, time, toBase64 } from '../format.js';
 import { RecordView } from '../record.js';
 import {
-  badge, Card, Empty, Facts, Field, go, html, link, loaded, Page, partitionLink, submitting, Table, traceLink, Warnings,
+  badge, Card, Empty, Facts, Field, go, href, html, link, loaded, Page, partitionLink, submitting, Table, traceLink,
+  Warnings,
 } from '../ui.js';
+
+/** The limit on the key and the value in a trace. */
+const PART_BYTES_MAX = 16 * 1024;
+
+const browserLink = ({ topic, partition, offset: at }) =>
+  html`<a href=${href(['topics', topic, 'messages'], { from: 'offset', at, partition })}>Browse from here</a>`;
 
 export const Trace = ({ parameters }) => html`
   <${Page} title="Where is my message?"><${Search} key=${JSON.stringify(parameters)} parameters=${parameters} /><//>`;
@@ -67,7 +74,7 @@ function Result({ request }) {
         ['See also', one => one.blockedBy ?? one.deadLetter, position => position && traceLink(position)],
       ]} />
     <//>
-    <${Card} title=${trace.recordTruncated ? 'Message (truncated)' : 'Message'}>
-      <${RecordView} record=${trace.record} />
+    <${Card} title=${trace.recordTruncated ? 'Message (truncated)' : 'Message'} actions=${browserLink(trace)}>
+      <${RecordView} record=${trace.record} cutAtBytes=${trace.recordTruncated && PART_BYTES_MAX} />
     <//>`);
 }

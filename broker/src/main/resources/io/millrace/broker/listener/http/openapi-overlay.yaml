@@ -165,6 +165,14 @@ paths:
       operationId: openapi
       summary: Get this OpenAPI document
       responses: {"200": {description: OpenAPI 3.1, content: {application/yaml: {schema: {type: string}}}}}
+  /api/v1/actions/decode-payloads:
+    post:
+      operationId: decodePayloads
+      summary: Convert keys or values of one schema to JSON, for display
+      description: >-
+        Each result has either JSON text or a problem. The results share 131,072 characters equally, and longer JSON is
+        truncated.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Payloads"}}}}
   # RPCs that differ in HTTP.
   /api/v1/features: {get: {operationId: features}}
   /api/v1/actions/abort-transaction: {post: {operationId: abortTransaction}}
@@ -211,6 +219,17 @@ components:
           enum: ["OFF", ERROR, WARN, INFO, DEBUG, TRACE, INHERIT]
           description: INHERIT uses the level of the parent logger
       example: {logger: io.millrace.partition, level: DEBUG}
+    Payloads:
+      type: object
+      required: [schemaId, payloads]
+      additionalProperties: false
+      properties:
+        schemaId: {type: integer}
+        payloads:
+          description: Keys or values without their first five bytes, which are a zero and the schema id
+          type: array
+          items: {type: string, contentEncoding: base64}
+          maxItems: 50
     # Additions to generated schemas.
     millrace.v1.GetIdentityResponse: {properties: {mechanism: {enum: [password, certificate, token, none]}}}
     millrace.v1.UserListing: {properties: {mechanisms: {items: {enum: [SCRAM-SHA-256, SCRAM-SHA-512]}}}}
