@@ -153,7 +153,8 @@ class JsonSchemaTest {
                 var generator = new Generator(new Random(family * 7919L), random, family % 2 == 0);
                 String text = generator.document();
                 ParsedSchema schema = schema(text);
-                JsonSchema expected = oracle.getSchema(json(text), lazy);
+                // In a branch of anyOf, networknt wrongly applies a single type beside a $ref of draft 7.
+JsonSchema expected = oracle.getSchema(json(text.replaceAll("'type':('\\w+')", "'type':[$1]")), lazy);
                 var bits = new BitSet();
                 for (int i = 0; i < values.size(); i++) {
                     bits.set(i, expected.validate(values.get(i)).isEmpty());
