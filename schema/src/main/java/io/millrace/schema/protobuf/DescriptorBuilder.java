@@ -10,7 +10,6 @@ import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
 import com.google.protobuf.DescriptorProtos.ServiceDescriptorProto;
 import com.google.protobuf.DescriptorProtos.UninterpretedOption;
 import com.google.protobuf.Descriptors.FieldDescriptor;
-import com.google.protobuf.Descriptors.FieldDescriptor.Type;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
@@ -128,7 +127,11 @@ final class DescriptorBuilder {
             names.add(oneof.getName());
             withOptions(out.addOneofDeclBuilder().setName(oneof.getName()), scope, oneof.getOptions());
         }
-        fields.values().forEach(field -> names.add(field.getName()));
+        for (var field : fields.values()) {
+            if (!names.add(field.getName())) {
+                throw new SchemaException(scope + "." + field.getName() + ": the name is not unique");
+            }
+        }
         for (var field : fields.values()) {
             if (field.getProto3Optional()) {
                 String name = field.getName().startsWith("_") ? field.getName() : "_" + field.getName();
@@ -190,7 +193,7 @@ final class DescriptorBuilder {
         var out = FieldDescriptorProto.newBuilder().setName(name).setJsonName(jsonName(name));
         out.setNumber(number).setLabel(Label.LABEL_OPTIONAL);
         if (SCALAR.matcher(type).matches()) {
-            return out.setType(Type.valueOf(type.toUpperCase(Locale.ROOT)).toProto());
+            return out.setType(FieldDescriptor.Type.valueOf(type.toUpperCase(Locale.ROOT)).toProto());
         } else if (symbols.find("", Symbols.qualify(scope, name)) instanceof FieldDescriptor linked) {
             return out.setType(linked.getType().toProto()).setTypeName(ProtoPrinter.typeName(linked));
         }

@@ -7,7 +7,6 @@ import com.google.protobuf.Descriptors.DescriptorValidationException;
 import com.google.protobuf.Descriptors.EnumDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor.JavaType;
-import com.google.protobuf.Descriptors.FieldDescriptor.Type;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import com.google.protobuf.Descriptors.GenericDescriptor;
 import com.google.protobuf.Message;
@@ -22,7 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/** The linker of one schema's files. It adds limits, and the rules of the language that protobuf-java does not check. */
+/** The linker of one schema's files. It adds limits, and the language rules that protobuf-java does not check. */
 final class Linker {
     static final int FIELD_NUMBER_MAX = (1 << 29) - 1;
     /** The field that holds the options which exist only as text. */
@@ -40,14 +39,14 @@ final class Linker {
     void addDependency(String name, String text) {
         // Options and the JSON mapping need the library's own copy of the well-known types.
         if (!files.containsKey(name) || !BuiltInImports.isWellKnown(files.get(name))) {
-            files.put(name, link(name, isDescriptor(text) ? decode(text) : draft(new ProtoSource(name, text))));
+            files.put(name, link(name, isDescriptor(text) ? decode(text) : draft(new ProtoSource(name, text, budget))));
         }
     }
 
     /** Links the schema itself. A descriptor is first converted to text, so that both forms have the same result. */
     FileDescriptor linkSchema(String text) {
         String name = "schema";
-        var source = new ProtoSource(name, isDescriptor(text) ? ProtoPrinter.print(link(name, decode(text)), false) : text);
+        var source = new ProtoSource(name, isDescriptor(text) ? ProtoPrinter.print(link(name, decode(text)), false) : text, budget);
         return link(name, new DescriptorBuilder(source, new Symbols().add(link(name, draft(source)))).build());
     }
 
@@ -161,7 +160,7 @@ final class Linker {
         Descriptor type = field.getContainingType();
         int number = field.getNumber();
         budget.spend((long) type.toProto().getReservedRangeCount() + type.toProto().getReservedNameCount());
-        check(field.getType() != Type.GROUP, field, ProtoSource.NO_GROUPS);
+        check(field.getType() != FieldDescriptor.Type.GROUP, field, ProtoSource.NO_GROUPS);
         check(number <= FIELD_NUMBER_MAX, field, "the number is greater than " + FIELD_NUMBER_MAX);
         check(number / 1000 != 19 && !type.isReservedNumber(number), field, "the number is reserved");
         check(field.isExtension() || !type.isReservedName(field.getName()), field, "the name is reserved");

@@ -25,8 +25,10 @@ final class ProtoSource {
     /** Wire compares each top-level name with all others. */
     private static final int TOP_LEVEL_TYPES_MAX = 2000;
 
+    private static final int OPTION_TOKEN_COST = 500;
     private static final Pattern TOKEN = Pattern.compile("(?<blank>[\\s\\uFEFF]++|//[^\\n]*+|(?s:/\\*.*?\\*/))"
-            + "|(?<word>[\\w.+-]++)|\"(?:[^\"\\\\\\n]|\\\\.)*+\"|'(?:[^'\\\\\\n]|\\\\.)*+'|[{}<>\\[\\]();:,=]|/(?!\\*)");
+            + "|(?<word>[\\w.+-]++)|\"(?:[^\"\\\\\\n]|\\\\.)*+\"|'(?:[^'\\\\\\n]|\\\\.)*+'"
+            + "|[{}<>\\[\\]();:,=]|/(?!\\*)");
     private static final Pattern OCTAL = Pattern.compile("-?0[0-7]{1,11}");
     private static final Pattern OPTION_NAME = Pattern.compile("(?:\\w++|\\([\\w.]++\\)|\\.){1,64}");
 
@@ -40,7 +42,7 @@ final class ProtoSource {
     private String token = ";";
     private int depth;
 
-    ProtoSource(String name, String text) {
+    ProtoSource(String name, String text, Budget budget) {
         matcher = TOKEN.matcher(text);
         int types = 0;
         for (String previous = token; advance(); previous = token) {
@@ -55,7 +57,7 @@ final class ProtoSource {
             declarations.append(OCTAL.matcher(token).matches() ? Long.decode(token) : token);
             if (token.equals("[") || (startsStatement && token.equals("option"))) {
                 do {
-                    extractOption();
+                    extractOption(budget);
                 } while (token.equals(","));
             }
         }
@@ -66,10 +68,11 @@ final class ProtoSource {
         return options.get(Integer.parseInt(placeholder.getValue().toString()));
     }
 
-    private void extractOption() {
+    private void extractOption(Budget budget) {
         int outside = depth;
         StringBuilder name = new StringBuilder();
         while (advance() && !token.equals("=")) {
+            budget.spend(OPTION_TOKEN_COST);
             name.append(token);
         }
         check(name.length() <= WORD_LENGTH_MAX && OPTION_NAME.matcher(name).matches(), "invalid option name");

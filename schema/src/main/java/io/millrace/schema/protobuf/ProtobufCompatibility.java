@@ -2,7 +2,6 @@ package io.millrace.schema.protobuf;
 
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
-import com.google.protobuf.Descriptors.FieldDescriptor.Type;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import com.google.protobuf.Descriptors.GenericDescriptor;
 import com.google.protobuf.Descriptors.OneofDescriptor;
@@ -24,13 +23,13 @@ final class ProtobufCompatibility {
     private static final int PROBLEMS_MAX = 100;
     private static final int PAIR_COST = 500;
     private static final int FIELD_COST = 50;
-    private static final List<Set<Type>> INTERCHANGEABLE = List.of(
-            Set.of(Type.INT32, Type.UINT32, Type.INT64, Type.UINT64, Type.BOOL),
-            Set.of(Type.INT32, Type.UINT32, Type.INT64, Type.UINT64, Type.ENUM),
-            Set.of(Type.SINT32, Type.SINT64),
-            Set.of(Type.FIXED32, Type.SFIXED32),
-            Set.of(Type.FIXED64, Type.SFIXED64),
-            Set.of(Type.STRING, Type.BYTES));
+    private static final List<Set<String>> INTERCHANGEABLE = List.of(
+            Set.of("INT32", "UINT32", "INT64", "UINT64", "BOOL"),
+            Set.of("INT32", "UINT32", "INT64", "UINT64", "ENUM"),
+            Set.of("SINT32", "SINT64"),
+            Set.of("FIXED32", "SFIXED32"),
+            Set.of("FIXED64", "SFIXED64"),
+            Set.of("STRING", "BYTES"));
 
     private record Pair(Descriptor reader, Descriptor writer) {}
 
@@ -111,13 +110,13 @@ final class ProtobufCompatibility {
     }
 
     private void compareFields(FieldDescriptor read, FieldDescriptor written) {
-        Type to = read.getType();
-        Type from = written.getType();
-        if (from == Type.MESSAGE && to == Type.MESSAGE) {
+        FieldDescriptor.Type to = read.getType();
+        FieldDescriptor.Type from = written.getType();
+        if (from == FieldDescriptor.Type.MESSAGE && to == FieldDescriptor.Type.MESSAGE) {
             enqueue(new Pair(read.getMessageType(), written.getMessageType()));
         } else if (from != to
-                && !(from == Type.MESSAGE && to == Type.BYTES)
-                && INTERCHANGEABLE.stream().noneMatch(group -> group.contains(from) && group.contains(to))) {
+                && !(from == FieldDescriptor.Type.MESSAGE && to == FieldDescriptor.Type.BYTES)
+                && INTERCHANGEABLE.stream().noneMatch(group -> group.contains(from.name()) && group.contains(to.name()))) {
             report(read, "FIELD_TYPE_CHANGED",
                     "the writer's " + ProtoPrinter.typeName(written) + " cannot be read as " + ProtoPrinter.typeName(read));
         } else if (written.isPackable() && !read.isRepeated()) {
