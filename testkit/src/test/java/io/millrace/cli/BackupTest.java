@@ -158,6 +158,7 @@ class BackupTest {
         from.security().createUser("alice", "her password");
         cli(source, 0, "acl add --principal alice --producer --topic in");
         cli(source, 0, "acl add --principal mallory --deny --operation read --topic in");
+        cli(source, 0, "acl add --principal alice --operation write --subject in-value");
         cli(source, 0, "security revoke --serial 00:AB:CD");
         cli(source, 0, "quota set alice --connections 7");
         cli(source, 0, "quota set bob --connections 7");
@@ -170,7 +171,7 @@ class BackupTest {
                         "topic in, topic out failed",
                         "kept the existing user admin",
                         "kept the existing quota of User:bob");
-        assertThat(cli(target, 0, "acl list")).contains("mallory", "alice");
+        assertThat(cli(target, 0, "acl list")).contains("mallory", "alice", "in-value");
 
         assertThat(restore(0, "")).contains("resuming");
 

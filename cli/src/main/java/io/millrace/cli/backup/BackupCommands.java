@@ -170,6 +170,9 @@ public final class BackupCommands extends CommandGroup {
             try (BackupDirectory directory = BackupDirectory.at(source.location)) {
                 RestorePoint point = source.open(directory, console);
                 directory.verify(point.state());
+                if (point.schemas() != null) {
+                    directory.verify(point.schemas());
+                }
                 for (SavedTopic topic : point.topics()) {
                     console.report(topic.name() + ": " + Text.records(source.verify(directory, topic)) + "\n");
                 }
@@ -208,6 +211,9 @@ public final class BackupCommands extends CommandGroup {
 
         @Option(names = "--skip-security", description = "Do not restore users, ACLs and quotas.")
         private boolean skipSecurity;
+
+        @Option(names = "--skip-schemas", description = "Do not restore the schema registry.")
+        private boolean skipSchemas;
 
         @Option(
                 names = "--apply-retention",
@@ -254,7 +260,7 @@ public final class BackupCommands extends CommandGroup {
                             List.of(
                                     "--until can cut off the output of work that groups, routes and the scheduler have recorded as done"));
                 }
-                restore.run(topics, point.state());
+                restore.run(topics, point.state(), skipSchemas ? null : point.schemas());
                 console.report("restored " + Text.count(topics.size(), "topic", "topics") + " with " + progress.total()
                         + "\n");
             } catch (IOException e) {

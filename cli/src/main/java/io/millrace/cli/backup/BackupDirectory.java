@@ -1,4 +1,5 @@
 package io.millrace.cli.backup;
+import io.millrace.cli.schema.RegistrySnapshot;
 
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -120,9 +121,9 @@ final class BackupDirectory implements Closeable {
         return HexFormat.of().formatHex(Sha256.newDigest().digest(bytes));
     }
 
-    StoredFile write(RestorePoint point) throws IOException {
+    StoredFile write(Record document) throws IOException {
         try (Output file = create()) {
-            file.stream.write(JSON.writeValueAsBytes(point));
+            file.stream.write(JSON.writeValueAsBytes(document));
             return file.finish();
         }
     }
@@ -130,6 +131,12 @@ final class BackupDirectory implements Closeable {
     RestorePoint readPoint(StoredFile file) throws IOException {
         try (InputStream in = open(file)) {
             return JSON.readValue(in, RestorePoint.class);
+        }
+    }
+
+    RegistrySnapshot readSchemas(StoredFile file) throws IOException {
+        try (InputStream in = open(file)) {
+            return JSON.readValue(in, RegistrySnapshot.class);
         }
     }
 

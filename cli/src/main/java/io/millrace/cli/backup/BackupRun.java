@@ -1,4 +1,7 @@
 package io.millrace.cli.backup;
+import org.jspecify.annotations.Nullable;
+import io.millrace.protocol.TopicName;
+import io.millrace.cli.schema.RegistrySnapshot;
 
 import com.google.protobuf.CodedOutputStream;
 import io.millrace.cli.backup.Manifest.RestorePoint;
@@ -104,8 +107,14 @@ final class BackupRun {
             for (TopicDescription topic : topics) {
                 saved.add(copy(topic, bounds.get(saved.size())));
             }
-            return new RestorePoint(context.startedMillis(), state.finish(), saved, warnings);
+            return new RestorePoint(context.startedMillis(), state.finish(), saved, warnings, saveSchemas());
         }
+    }
+
+    /** Runs after the records are copied, so that it covers all their schema ids. */
+    private @Nullable StoredFile saveSchemas() throws IOException {
+        boolean used = client.admin().listTopics(true).stream().anyMatch(it -> it.name().equals(TopicName.SCHEMAS));
+        return used ? directory.write(RegistrySnapshot.read(client.schemas())) : null;
     }
 
     private void saveState(OutputStream file) throws IOException {

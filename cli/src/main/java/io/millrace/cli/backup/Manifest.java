@@ -45,8 +45,16 @@ record Manifest(String clusterId, List<StoredFile> points, int pruned, List<Save
         }
     }
 
-    /** The result of a complete run. {@code state} holds length-delimited {@code StateEntry} messages. */
-    record RestorePoint(long startedMillis, StoredFile state, List<SavedTopic> topics, List<String> warnings) {}
+    /**
+     * The result of a complete run. {@code state} holds length-delimited {@code StateEntry} messages, and
+     * {@code schemas} a {@code RegistrySnapshot} if the cluster has used its registry.
+     */
+    record RestorePoint(
+            long startedMillis,
+            StoredFile state,
+            List<SavedTopic> topics,
+            List<String> warnings,
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredFile schemas) {}
 
     record SavedTopic(
             String name, UUID uuid, int replicationFactor, Map<String, String> settings, List<SavedLog> partitions) {

@@ -1,4 +1,5 @@
 package io.millrace.cli.backup;
+import java.util.Optional;
 
 import io.millrace.cli.backup.Manifest.StoredFile;
 import java.io.IOException;
@@ -30,6 +31,7 @@ record PrunePlan(int points, Manifest remaining, Set<String> garbage) {
         chunksOf(manifest.copied()).forEach(retain);
         for (StoredFile file : kept) {
             Manifest.RestorePoint point = directory.readPoint(file);
+            Optional.ofNullable(point.schemas()).ifPresent(retain);
             Stream.concat(Stream.of(file, point.state()), chunksOf(point.topics()))
                     .forEach(retain);
         }

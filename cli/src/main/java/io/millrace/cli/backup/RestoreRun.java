@@ -1,4 +1,7 @@
 package io.millrace.cli.backup;
+import io.millrace.cli.schema.SchemaImporter;
+import io.millrace.cli.schema.RegistrySnapshot;
+import org.jspecify.annotations.Nullable;
 
 import io.millrace.cli.backup.Manifest.SavedLog;
 import io.millrace.cli.backup.Manifest.SavedTopic;
@@ -152,11 +155,14 @@ final class RestoreRun {
         }
     }
 
-    void run(List<SavedTopic> topics, StoredFile state) throws IOException {
+    void run(List<SavedTopic> topics, StoredFile state, @Nullable StoredFile schemas) throws IOException {
         int brokers = (int) admin.listBrokers().stream()
                 .filter(broker -> !broker.draining())
                 .count();
         forEachEntry(state, this::importDenyRules);
+        if (schemas != null) {
+            importSchemas(directory.readSchemas(schemas));
+        }
         if (!existingTopics.containsKey(journal.topic())) {
             admin.createTopic(journal.topic(), 1, Math.min(brokers, 3), IMPORT_SETTINGS);
         }
@@ -187,6 +193,20 @@ final class RestoreRun {
                     + " failed. Fix the causes, and repeat the command to resume");
         }
         admin.deleteTopic(journal.topic());
+    }
+
+    private void importSchemas(RegistrySnapshot saved) {
+        if (!options.allTopics()) {
+            saved.settings().remove("");
+        }
+        try {
+            var skipped = new SchemaImporter(client.schemas(), false).run(saved);
+            skipped.forEach(version -> warn(SchemaImporter.describeSkipped(version)));
+            console.report("restored " + Text.count(saved.schemas().size(), "schema", "schemas") + "\n");
+        } catch (CliException | MillraceException e) {
+            throw new CliException("the restore stopped before the records: " + e.getMessage()
+                    + ". Fix the cause, use a new cluster, or add --skip-schemas if the topics need no schemas");
+        }
     }
 
     private void attempt(String subject, Step step) {
@@ -318,7 +338,7 @@ final class RestoreRun {
             warn("topic " + topic.name() + " gets min.insync.replicas=" + replicas);
         }
         settings.remove("max.message.bytes");
-        settings.keySet().removeIf(name -> name.startsWith("remote."));
+        settings.keySet().removeIf(name -> name.startsWith("remote.") || name.endsWith(".schema.validation"));
         existingTopics.put(
                 topic.name(),
                 admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings)
@@ -375,6 +395,12 @@ final class RestoreRun {
         Optional.ofNullable(topic.settings().get("max.message.bytes"))
                 .ifPresent(value -> alterOrWarn(
                         topic.name(), Map.of("max.message.bytes", value), "gets the default max.message.bytes"));
+        // Validation starts after the import, because records can be older than the setting.
+        topic.settings().forEach((name, value) -> {
+            if (name.endsWith(".schema.validation")) {
+                alterOrWarn(topic.name(), Map.of(name, value), "does not get " + name);
+            }
+        });
         Set<String> names = new HashSet<>(IMPORT_SETTINGS.keySet());
         names.add("deduplication.window.records");
         if (!options.applyRetention()

@@ -1,4 +1,5 @@
 package io.millrace.cli.mirror;
+import org.jspecify.annotations.Nullable;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
@@ -44,6 +45,7 @@ final class Mirror implements AutoCloseable {
     private final Console console;
     private final MirroredTopics copies;
     private final GroupOffsetCopier groups;
+    private final @Nullable SchemaCopier schemas;
     private final ExecutorService writers = Executors.newFixedThreadPool(8);
     private final Map<String, SourceCluster.Topic> topics = new TreeMap<>();
     private final Map<TopicPartition, Long> positions =
@@ -55,9 +57,10 @@ final class Mirror implements AutoCloseable {
 
     private long copiedRecords;
 
-    Mirror(SourceCluster source, MillraceClient target, MirrorOptions options, Console console) {
+    Mirror(SourceCluster source, MillraceClient target, @Nullable SchemaCopier schemas, MirrorOptions options, Console console) {
         this.source = source;
         this.target = target;
+        this.schemas = schemas;
         this.options = options;
         this.console = console;
         this.copies = new MirroredTopics(target, options.replicationFactor, this::warn);
@@ -70,6 +73,9 @@ final class Mirror implements AutoCloseable {
         if (clusterId.equals(target.admin().describeCluster().clusterId())) {
             throw new CliException(
                     "the source and the target are the same cluster; name the target with --bootstrap-server");
+        }
+        if (schemas != null) {
+            schemas.copy(this::warn);
         }
         copies.reload();
         topics.clear();

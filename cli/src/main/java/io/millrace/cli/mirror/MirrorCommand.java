@@ -1,4 +1,5 @@
 package io.millrace.cli.mirror;
+import java.net.URI;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
@@ -30,11 +31,21 @@ public final class MirrorCommand extends ClientCommand {
     }
 
     @Override
+    protected void validate() {
+        URI url = options.registry;
+        if (url != null && (url.getHost() == null || !url.toString().matches("https?://[^@?#]+"))) {
+            throw usageError("--schema-registry must be http[s]://HOST[:PORT][/PATH];"
+                    + " put a user and password in the file of --registry-credentials");
+        }
+    }
+
+    @Override
     protected void run(MillraceClient client) {
+        var schemas = options.registry == null ? null : new SchemaCopier(options.registry, client, options, timeout());
         boolean started = false;
         while (true) {
             try (SourceCluster source = new SourceCluster(options, timeout());
-                    Mirror mirror = new Mirror(source, client, options, console)) {
+                    Mirror mirror = new Mirror(source, client, schemas, options, console)) {
                 mirror.refresh();
                 if (options.cutover) {
                     mirror.cutOver(timeout());

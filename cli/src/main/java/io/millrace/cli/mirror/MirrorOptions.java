@@ -1,4 +1,5 @@
 package io.millrace.cli.mirror;
+import java.net.URI;
 
 import io.millrace.client.admin.Admin;
 import java.nio.file.Path;
@@ -54,4 +55,15 @@ final class MirrorOptions {
             names = "--ignore-timestamps",
             description = "Omit timestamps from the checksums. Needed for records that have none in the source.")
     boolean ignoreTimestamps;
+
+    @Option(names = "--schema-registry", paramLabel = "URL", description = "Also copy this registry, with its ids.")
+    @Nullable
+    URI registry;
+
+    @Option(names = "--registry-credentials", paramLabel = "FILE", description = "File with USER:PASSWORD for --schema-registry.")
+    @Nullable
+    Path registryCredentials;
+
+    @Option(names = "--subjects", paramLabel = "REGEX", description = "Subjects to copy. Default: all.")
+    Pattern subjects = Pattern.compile(".*");
 }

@@ -92,7 +92,8 @@ final class MirroredTopics {
         if (partitions < source.partitions()) {
             admin.growTopic(topic.name(), source.partitions());
         }
-        applySettings(source, name -> !name.startsWith("deduplication."));
+        // Validation would refuse records that are older than the setting, or whose schema is not yet copied.
+        applySettings(source, name -> !name.startsWith("deduplication.") && !name.endsWith(".schema.validation"));
         return true;
     }
 

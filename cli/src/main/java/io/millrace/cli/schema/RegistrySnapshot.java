@@ -1,0 +1,31 @@
+package io.millrace.cli.schema;
+import java.util.TreeMap;
+import java.util.Objects;
+import java.util.List;
+import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.SchemaSource;
+import java.util.Map;
+
+/**
+ * The contents of a schema registry. Backups store it as JSON, so the names of all nested components are a format.
+ *
+ * @param schemas the schemas by id
+ * @param settings the explicit settings by subject, and those of the registry under the empty name
+ */
+public record RegistrySnapshot(
+        List<SchemaVersion> versions, Map<Integer, SchemaSource> schemas, Map<String, Map<String, String>> settings) {
+    public static RegistrySnapshot read(SchemaAdmin registry) {
+        var snapshot = new RegistrySnapshot(registry.list("", true), new TreeMap<>(), new TreeMap<>());
+        snapshot.settings.put("", registry.settings("").configured());
+        for (SchemaVersion version : snapshot.versions) {
+            snapshot.schemas.computeIfAbsent(version.id(), id -> registry.schema(id).source());
+            snapshot.settings.computeIfAbsent(version.subject(), name -> registry.settings(name).configured());
+        }
+        return snapshot;
+    }
+
+    SchemaSource schemaOf(SchemaVersion version) {
+        return Objects.requireNonNull(schemas.get(version.id()));
+    }
+}
