@@ -70,11 +70,22 @@ class SchemaToolsTest {
     }
 
     @Test
+    void produceSelectsTheProtobufMessageAndNamesTheBadField() {
+        String schema = "syntax = 'proto3'; message Other {} message Order { string id = 1; int32 amount = 2; }";
+        run(SOURCE, 0, "schema register proto - --type protobuf", schema);
+        cli("topic create proto --partitions 1");
+        String lines = ORDER + "{\"id\":\"a\",\"amount\":\"x\"}";
+        assertThat(run(SOURCE, 1, "produce proto --schema proto --message Order", lines))
+                .contains("line 2", "field amount");
+        assertThat(cli("consume proto -e")).contains("\"amount\":250");
+    }
+
+    @Test
     void restoreKeepsIdsAndRefusesConflicts(@TempDir Path backup) {
         registerWithReference("saved");
         cli("topic create saved --partitions 1");
         run(SOURCE, 0, "produce saved", "before validation");
-        cli("topic alter saved --config value.schema.validation=id");
+        cli("topic alter saved --config value.schema.validation=id --config schema.validation.subjects=any");
         run(SOURCE, 0, "produce saved --schema saved-z", ORDER);
         cli("schema delete saved-a");
         cli("schema delete saved-z");

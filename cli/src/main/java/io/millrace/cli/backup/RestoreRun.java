@@ -338,7 +338,7 @@ final class RestoreRun {
             warn("topic " + topic.name() + " gets min.insync.replicas=" + replicas);
         }
         settings.remove("max.message.bytes");
-        settings.keySet().removeIf(name -> name.startsWith("remote.") || name.endsWith(".schema.validation"));
+        settings.keySet().removeIf(name -> name.startsWith("remote.") || name.contains("schema.validation"));
         existingTopics.put(
                 topic.name(),
                 admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings)
@@ -397,7 +397,7 @@ final class RestoreRun {
                         topic.name(), Map.of("max.message.bytes", value), "gets the default max.message.bytes"));
         // Validation starts after the import, because records can be older than the setting.
         topic.settings().forEach((name, value) -> {
-            if (name.endsWith(".schema.validation")) {
+            if (name.contains("schema.validation")) {
                 alterOrWarn(topic.name(), Map.of(name, value), "does not get " + name);
             }
         });

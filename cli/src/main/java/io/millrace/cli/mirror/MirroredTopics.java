@@ -93,7 +93,7 @@ final class MirroredTopics {
             admin.growTopic(topic.name(), source.partitions());
         }
         // Validation would refuse records that are older than the setting, or whose schema is not yet copied.
-        applySettings(source, name -> !name.startsWith("deduplication.") && !name.endsWith(".schema.validation"));
+        applySettings(source, name -> !name.startsWith("deduplication.") && !name.contains("schema.validation"));
         return true;
     }
 

@@ -1,4 +1,6 @@
 package io.millrace.schema.protobuf;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.fasterxml.jackson.databind.ObjectMapper;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
@@ -129,12 +131,30 @@ public final class ProtobufSchema implements ParsedSchema {
             var parser = JsonFormat.parser().usingTypeRegistry(TypeRegistry.newBuilder().add(type).build());
             String masked = maskHugeNumbers(json);
             if (masked != null) {
-                parser.merge(masked, DynamicMessage.newBuilder(type));
+                merge(parser, masked, type);
             }
+            return payload(merge(parser, json, type).build());
+        });
+    }
+
+    /** JsonFormat's errors do not name the field, so after an error each top-level field is parsed alone. */
+    private static DynamicMessage.Builder merge(JsonFormat.Parser parser, String json, Descriptor type)
+            throws IOException {
+        try {
             var message = DynamicMessage.newBuilder(type);
             parser.merge(json, message);
-            return payload(message.build());
-        });
+            return message;
+        } catch (InvalidProtocolBufferException e) {
+            ObjectMapper mapper = new ObjectMapper();
+            for (var field : mapper.readTree(json).properties()) {
+                try {
+                    parser.merge(mapper.writeValueAsString(field), DynamicMessage.newBuilder(type));
+                } catch (InvalidProtocolBufferException cause) {
+                    throw new IOException("field " + field.getKey() + ": " + cause.getMessage(), cause);
+                }
+            }
+            throw e;
+        }
     }
 
     /**
