@@ -86,7 +86,8 @@ final class ReadFilters {
             skippedBytes = 0;
             return read.thenCompose(fetched -> {
                 reservation.resize(fetched.batches().sizeBytes()); // for the time in the queue
-                return CompletableFuture.supplyAsync(() -> schemas.run(() -> 0, lookup -> filter(fetched, offset, lookup)), executor).thenCompose(filtered -> filtered);
+                return CompletableFuture.completedFuture(fetched).thenComposeAsync(
+                        slice -> schemas.run(() -> 0, lookup -> filter(slice, offset, lookup)), executor);
             });
         }
 

@@ -20,7 +20,7 @@ public final class FakeSchemaSource implements SchemaSource {
     }
 
     @Override
-    public CompletionStage<Map<Key, Integer>> sizes(List<Key> keys) {
+    public CompletionStage<Map<SchemaKey, Integer>> sizes(List<SchemaKey> keys) {
         requests++;
         return CompletableFuture.completedFuture(keys.stream().filter(key -> key.id() == 1).collect(Collectors.toMap(key -> key, key -> 5)));
     }

@@ -51,10 +51,10 @@ class ProduceFuzzTest {
             HeartbeatRequest.getDefaultInstance(),
             CreateTopicRequest.getDefaultInstance());
     private static final ProduceValidator VALIDATOR =
-            new ProduceValidator(topics(), () -> BYTES_MAX / 2, BYTES_MAX, 4 * BYTES_MAX, () -> NOW_MILLIS);
+            new ProduceValidator(topics(Map.of()), () -> BYTES_MAX / 2, BYTES_MAX, 4 * BYTES_MAX, () -> NOW_MILLIS);
 
-    private static TopicLookup topics() {
-        TopicMetadata topic = new TopicMetadata("t", 7, new UUID(0, 1), 1, List.of(List.of(1), List.of(1)));
+    static TopicLookup topics(Map<String, String> settings) {
+        TopicMetadata topic = new TopicMetadata("t", 7, new UUID(0, 1), 1, List.of(List.of(1), List.of(1)), new TreeMap<>(settings));
         ClusterMetadata metadata = new ClusterMetadata(
                 Optional.of("cluster"),
                 1,

@@ -66,7 +66,7 @@ public final class SchemaCoordinatorClient implements SchemaSource {
     }
 
     @Override
-    public CompletionStage<Map<Key, Integer>> sizes(List<Key> keys) {
+    public CompletionStage<Map<SchemaKey, Integer>> sizes(List<SchemaKey> keys) {
         SchemaCommand.Builder command = SchemaCommand.newBuilder();
         keys.forEach(key -> command.getProbeBuilder().addKeysBuilder().setId(key.id()).setSubject(key.subject()));
         return read(deadlineMillis -> send(command.build(), Owner.NONE, deadlineMillis))

@@ -8,7 +8,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import java.util.function.Function;
 
-import io.millrace.coordinator.schema.SchemaSource.Key;
+import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
 
 /**
  * The schemas of one read or write; see {@link SchemaResolver#run}. It keeps what it has found, so an eviction from the
@@ -38,13 +38,13 @@ public final class SchemaLookup {
         static final Entry OVER_LIMIT = new Entry(Status.OVER_LIMIT, null, 0);
     }
 
-    private final Function<Key, Optional<Entry>> cache;
-    private final Map<Key, Entry> entries = new HashMap<>();
-    private final List<Key> pending = new ArrayList<>();
+    private final Function<SchemaKey, Optional<Entry>> cache;
+    private final Map<SchemaKey, Entry> entries = new HashMap<>();
+    private final List<SchemaKey> pending = new ArrayList<>();
     private long bytes;
     private int loadsLeft;
 
-    SchemaLookup(Function<Key, Optional<Entry>> cache, int loadsMax) {
+    SchemaLookup(Function<SchemaKey, Optional<Entry>> cache, int loadsMax) {
         this.cache = cache;
         this.loadsLeft = loadsMax;
     }
@@ -55,12 +55,12 @@ public final class SchemaLookup {
     }
 
     public Entry schema(int id) {
-        return find(new Key(id, ""));
+        return find(new SchemaKey(id, ""));
     }
 
-    /** Returns whether a version of the subject has this id and is not deleted. See {@link Key#subject}. */
+    /** Returns whether a version of the subject has this id and is not deleted. See {@link SchemaKey#subject}. */
     public Status registration(int id, String subject) {
-        return find(new Key(id, subject)).status();
+        return find(new SchemaKey(id, subject)).status();
     }
 
     /** Returns whether the operation will run again, so that it must have no effect now. */
@@ -68,11 +68,11 @@ public final class SchemaLookup {
         return !pending.isEmpty();
     }
 
-    List<Key> pending() {
+    List<SchemaKey> pending() {
         return List.copyOf(pending);
     }
 
-    SchemaLookup complete(Map<Key, Entry> loaded) {
+    SchemaLookup complete(Map<SchemaKey, Entry> loaded) {
         pending.forEach(key -> entries.put(key, loaded.getOrDefault(key, Entry.OVER_LIMIT)));
         pending.clear();
         bytes += loaded.values().stream().mapToLong(Entry::sizeBytes).sum();
@@ -80,7 +80,7 @@ public final class SchemaLookup {
         return this;
     }
 
-    private Entry find(Key key) {
+    private Entry find(SchemaKey key) {
         Entry entry = entries.get(key);
         if (entry != null) {
             return entry;

@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
 
 import io.millrace.coordinator.schema.SchemaLookup.Entry;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
-import io.millrace.coordinator.schema.SchemaSource.Key;
+import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.schema.Schemas;
 import io.millrace.schema.format.SchemaException;
@@ -52,8 +52,8 @@ public final class SchemaResolver {
     private final long cacheBytesMax;
     private final WorkBacklog waiting = new WorkBacklog("schema_wait_bytes", Runtime.getRuntime().maxMemory() / 16);
     private final WorkBacklog loading = new WorkBacklog("schema_load_bytes", SchemaLookup.BYTES_MAX);
-    private final Map<Key, CompletableFuture<?>> inFlight = new HashMap<>();
-    private final Map<Key, Entry> cache = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<SchemaKey, CompletableFuture<?>> inFlight = new HashMap<>();
+    private final Map<SchemaKey, Entry> cache = new LinkedHashMap<>(16, 0.75f, true);
     private long cacheBytes;
 
     public SchemaResolver(SchemaSource source) {
@@ -100,7 +100,7 @@ public final class SchemaResolver {
                 throw e;
             }
         }
-        List<Key> keys = lookup.pending();
+        List<SchemaKey> keys = lookup.pending();
         Executor executor = Tenant.current().on(threads);
         return waiting.track(heldBytes.getAsLong() + (long) ENTRY_BYTES * keys.size(), OVERLOADED, () -> share(keys, executor)
                         
@@ -111,13 +111,13 @@ public final class SchemaResolver {
 
     /** Removes the entries that the registry no longer has. A failure changes nothing. */
     public void refresh() {
-        List<Key> all;
+        List<SchemaKey> all;
         synchronized (this) {
             all = List.copyOf(cache.keySet());
         }
         CompletionStage<Void> done = CompletableFuture.completedFuture(null);
         for (int from = 0; from < all.size(); from += SchemaLookup.KEYS_MAX) {
-            List<Key> keys = all.subList(from, Math.min(all.size(), from + SchemaLookup.KEYS_MAX));
+            List<SchemaKey> keys = all.subList(from, Math.min(all.size(), from + SchemaLookup.KEYS_MAX));
             done = done.thenComposeAsync(previous -> source.sizes(keys), threads)
                     .thenAccept(sizes -> keys.stream().filter(key -> !sizes.containsKey(key)).forEach(this::evict));
         }
@@ -131,8 +131,8 @@ public final class SchemaResolver {
      * Waits for the loads in flight, and then loads the rest. Those loads may have started before a registration, so
      * the ids that they did not find are requested again.
      */
-    private synchronized CompletionStage<Map<Key, Entry>> share(List<Key> keys, Executor executor) {
-        CompletableFuture<Map<Key, Entry>> result = CompletableFuture.allOf(
+    private synchronized CompletionStage<Map<SchemaKey, Entry>> share(List<SchemaKey> keys, Executor executor) {
+        CompletableFuture<Map<SchemaKey, Entry>> result = CompletableFuture.allOf(
                         keys.stream().map(inFlight::get).filter(Objects::nonNull).distinct().toArray(CompletableFuture<?>[]::new))
                 .thenComposeAsync(done -> load(keys, executor), executor);
         if (keys.stream().noneMatch(inFlight::containsKey)) { // otherwise, waits could form a chain
@@ -145,9 +145,9 @@ public final class SchemaResolver {
         });
     }
 
-    private CompletionStage<Map<Key, Entry>> load(List<Key> keys, Executor executor) {
-        Map<Key, Entry> found = new HashMap<>();
-        List<Key> missing = new ArrayList<>();
+    private CompletionStage<Map<SchemaKey, Entry>> load(List<SchemaKey> keys, Executor executor) {
+        Map<SchemaKey, Entry> found = new HashMap<>();
+        List<SchemaKey> missing = new ArrayList<>();
         keys.forEach(key -> cached(key).ifPresentOrElse(entry -> found.put(key, entry), () -> missing.add(key)));
         if (missing.isEmpty()) {
             return CompletableFuture.completedFuture(found);
@@ -155,7 +155,7 @@ public final class SchemaResolver {
         return source.sizes(missing).thenComposeAsync(sizes -> {
             Set<Integer> ids = new HashSet<>();
             long bytes = 0;
-            for (Key key : missing) {
+            for (SchemaKey key : missing) {
                 Integer size = sizes.get(key);
                 if (size == null) {
                     found.put(key, Entry.UNKNOWN);
@@ -172,9 +172,9 @@ public final class SchemaResolver {
         }, executor);
     }
 
-    private Map<Key, Entry> parseInto(Map<Key, Entry> found, Set<Integer> ids, Map<Integer, ResolvedSchema> texts) {
+    private Map<SchemaKey, Entry> parseInto(Map<SchemaKey, Entry> found, Set<Integer> ids, Map<Integer, ResolvedSchema> texts) {
         for (int id : ids) {
-            Key key = new Key(id, "");
+            SchemaKey key = new SchemaKey(id, "");
             ResolvedSchema text = texts.get(id);
             found.put(key, text == null ? Entry.UNKNOWN : cached(key).orElseGet(() -> add(key, parse(text))));
         }
@@ -191,11 +191,11 @@ public final class SchemaResolver {
 
     
 
-    private synchronized Optional<Entry> cached(Key key) {
+    private synchronized Optional<Entry> cached(SchemaKey key) {
         return Optional.ofNullable(cache.get(key));
     }
 
-    private synchronized Entry add(Key key, Entry entry) {
+    private synchronized Entry add(SchemaKey key, Entry entry) {
         evict(key);
         cache.put(key, entry);
         cacheBytes += ENTRY_BYTES + entry.sizeBytes();
@@ -205,7 +205,7 @@ public final class SchemaResolver {
         return entry;
     }
 
-    private synchronized void evict(Key key) {
+    private synchronized void evict(SchemaKey key) {
         Entry removed = cache.remove(key);
         cacheBytes -= removed == null ? 0 : ENTRY_BYTES + removed.sizeBytes();
     }

@@ -16,14 +16,14 @@ public interface SchemaSource {
      *
      * @param subject empty for the schema itself, which exists until it is deleted permanently
      */
-    record Key(int id, String subject) {
+    record SchemaKey(int id, String subject) {
         boolean isSchema() {
             return subject.isEmpty();
         }
     }
 
     /** Returns the keys that exist, each with the size in bytes of its schema and the dependencies. */
-    CompletionStage<Map<Key, Integer>> sizes(List<Key> keys);
+    CompletionStage<Map<SchemaKey, Integer>> sizes(List<SchemaKey> keys);
 
     /** Returns the schemas with these ids. Unknown ids are absent. */
     CompletionStage<Map<Integer, ResolvedSchema>> resolve(Set<Integer> ids);

@@ -26,9 +26,9 @@ class SchemaResolverTest {
 
     private final class Registry implements SchemaSource {
         @Override
-        public CompletionStage<Map<Key, Integer>> sizes(List<Key> keys) {
+        public CompletionStage<Map<SchemaKey, Integer>> sizes(List<SchemaKey> keys) {
             requests++;
-            Map<Key, Integer> sizes = keys.stream().filter(key -> registered.containsKey(key.id()))
+            Map<SchemaKey, Integer> sizes = keys.stream().filter(key -> registered.containsKey(key.id()))
                     .collect(Collectors.toMap(key -> key, key -> reportedBytes));
             return response.thenApply(sent -> sizes);
         }
