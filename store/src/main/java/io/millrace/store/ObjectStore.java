@@ -1,4 +1,5 @@
 package io.millrace.store;
+import java.util.ArrayList;
 
 import java.io.Closeable;
 import java.io.IOException;
@@ -28,6 +29,20 @@ public interface ObjectStore extends Closeable {
      * @throws MissingObjectException if the store is reachable and has no such object
      */
     byte[] get(String key, long position, int lengthMax) throws IOException;
+
+    /**
+     * Reads consecutive ranges like {@link #get}, with one request if possible. Unlike one large array, small ones do not
+     * make the G1 collector start a marking cycle.
+     */
+    default List<byte[]> getRanges(String key, long position, List<Integer> lengths) throws IOException {
+        List<byte[]> ranges = new ArrayList<>();
+        long next = position;
+        for (int length : lengths) {
+            ranges.add(get(key, next, length));
+            next += length;
+        }
+        return ranges;
+    }
 
     /** Deletes an object if it exists. */
     void delete(String key) throws IOException;

@@ -1,4 +1,6 @@
 package io.millrace.store;
+import java.util.Collections;
+import java.util.ArrayList;
 
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -91,6 +93,12 @@ final class S3Store implements ObjectStore {
 
     @Override
     public byte[] get(String key, long position, int lengthMax) throws IOException {
+        return getRanges(key, position, List.of(lengthMax)).get(0);
+    }
+
+    @Override
+    public List<byte[]> getRanges(String key, long position, List<Integer> lengths) throws IOException {
+        long lengthMax = lengths.stream().mapToLong(length -> length).sum();
         GetObjectRequest request = GetObjectRequest.builder()
                 .bucket(location.bucket())
                 .key(pathOf(key))
@@ -100,21 +108,27 @@ final class S3Store implements ObjectStore {
             try {
                 // The timeouts cover a transformer, but would not cover a returned stream.
                 return s3.getObject(
-                        request, (response, body) -> read(body, Math.min(lengthMax, response.contentLength())));
+                        request, (response, body) -> read(body, response.contentLength(), lengths));
             } catch (S3Exception e) {
                 if (e.statusCode() != 416) {
                     throw e;
                 }
-                return new byte[0]; // The range starts after the end.
+                return Collections.nCopies(lengths.size(), new byte[0]); // The range starts after the end.
             }
         });
     }
 
-    private static byte[] read(InputStream body, long length) {
+    private static List<byte[]> read(InputStream body, long bodyBytes, List<Integer> lengths) {
         try {
-            byte[] bytes = new byte[(int) length];
-            new DataInputStream(body).readFully(bytes);
-            return bytes;
+            List<byte[]> ranges = new ArrayList<>();
+            long left = bodyBytes;
+            for (int length : lengths) {
+                byte[] bytes = new byte[(int) Math.min(length, left)];
+                new DataInputStream(body).readFully(bytes);
+                ranges.add(bytes);
+                left -= bytes.length;
+            }
+            return ranges;
         } catch (IOException e) {
             throw RetryableException.create("incomplete response", e);
         }

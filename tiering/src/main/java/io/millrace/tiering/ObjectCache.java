@@ -25,7 +25,11 @@ final class ObjectCache<V> {
     private static final int ENTRY_OVERHEAD_BYTES = 512;
 
     /** A range of an object. Without a checksum, the length is only a limit, and the parser verifies the bytes. */
-    record Part(String key, long position, int length, OptionalInt checksum) {}
+    record Part(String key, long position, int length, OptionalInt checksum) {
+        boolean matches(byte[] bytes) {
+            return checksum.isEmpty() || (bytes.length == length && checksum.getAsInt() == Block.checksum(bytes, 0, length));
+        }
+    }
 
     private record Sized<V>(V value, int bytes) {}
 
@@ -62,21 +66,16 @@ final class ObjectCache<V> {
         try {
             for (Part part : adjacent) {
                 if (cache.getIfPresent(part) == null && prefetches.putIfAbsent(part, done) == null) {
-                    parts.add(part);
-                }
+                    parts.add(part); } else if (!parts.isEmpty()) { break; }
             }
             if (parts.isEmpty()) {
                 return;
             }
-            long start = parts.get(0).position();
-            Part last = parts.get(parts.size() - 1);
-            byte[] range = store.get(last.key(), start, Math.toIntExact(last.position() + last.length() - start));
-            for (Part part : parts) {
-                int from = (int) (part.position() - start);
-                if (from + part.length() <= range.length
-                        && part.checksum().orElseThrow() == Block.checksum(range, from, part.length())) {
-                    byte[] bytes = Arrays.copyOfRange(range, from, from + part.length());
-                    cache.put(part, new Sized<>(parser.apply(bytes), bytes.length));
+            List<byte[]> ranges = store.getRanges(parts.get(0).key(), parts.get(0).position(), parts.stream().map(Part::length).toList());
+            for (int i = 0; i < parts.size(); i++) {
+                byte[] bytes = ranges.get(i);
+                if (parts.get(i).matches(bytes)) {
+                    cache.put(parts.get(i), new Sized<>(parser.apply(bytes), bytes.length));
                 }
             }
         } catch (IOException e) {
@@ -90,9 +89,7 @@ final class ObjectCache<V> {
     private Sized<V> load(Part part, Function<byte[], V> parser) throws IOException {
         try {
             byte[] bytes = store.get(part.key(), part.position(), part.length());
-            if (part.checksum().isPresent()
-                    && (bytes.length != part.length()
-                            || part.checksum().getAsInt() != Block.checksum(bytes, 0, bytes.length))) {
+            if (!part.matches(bytes)) {
                 throw new IllegalArgumentException(
                         "wrong checksum of the " + part.length() + " bytes at position " + part.position());
             }

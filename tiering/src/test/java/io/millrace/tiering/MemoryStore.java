@@ -83,6 +83,13 @@ final class MemoryStore implements ObjectStore {
     }
 
     @Override
+    public List<byte[]> getRanges(String key, long position, List<Integer> lengths) throws IOException {
+        List<byte[]> ranges = ObjectStore.super.getRanges(key, position, lengths);
+        gets.addAndGet(1 - lengths.size()); // S3 needs one request.
+        return ranges;
+    }
+
+    @Override
     public void delete(String key) throws IOException {
         faults.on(Request.DELETE, key, () -> objects.remove(key));
     }

@@ -69,6 +69,13 @@ final class BrokerStore implements ObjectStore {
     }
 
     @Override
+    public List<byte[]> getRanges(String key, long position, List<Integer> lengths) throws IOException {
+        List<byte[]> ranges = send(store -> store.getRanges(key, position, lengths));
+        ranges.forEach(bytes -> downloadedBytes.add(bytes.length));
+        return ranges;
+    }
+
+    @Override
     public void delete(String key) throws IOException {
         send(store -> {
             store.delete(key);
