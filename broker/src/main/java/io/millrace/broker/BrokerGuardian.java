@@ -1,4 +1,5 @@
 package io.millrace.broker;
+import java.util.Optional;
 
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
@@ -94,6 +95,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private final InitialUsers initialUsers;
     private final LeaderEvacuator evacuator;
     private boolean clusterFound;
+    private boolean tieringStarted;
 
     static Behavior<Command> create(ProcessResources resources) {
         return Behaviors.setup(
@@ -264,6 +266,16 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
         if (state.caughtUp() && clusterFound) {
+            if (!tieringStarted) {
+                // Only at the start, because the creation of a topic must not stop a running broker.
+                Optional<String> problem = node.tiering.startupProblem(metadata);
+                if (problem.isPresent()) {
+                    return shutDown(new Broker.Misconfiguration(problem.get()));
+                }
+                // A new store is initialized only while no topic is tiered, so this cannot wait for the timer.
+                node.tiering.maintain(metadata, node.liveness.current().ids(), NodeWiring.monotonicMillis());
+                tieringStarted = true;
+            }
             try {
                 resources.dataDirectory.raiseFeatureLevel(level);
             } catch (StartupException e) {
@@ -339,12 +351,13 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     }
 
     private Behavior<Command> onTieringCheck() {
-        if (node.metadata.caughtUp() && clusterFound) {
+        if (node.metadata.caughtUp() && tieringStarted) {
             ClusterMetadata metadata = node.metadata.current();
             node.tiering.maintain(metadata, node.liveness.current().ids(), NodeWiring.monotonicMillis());
             if (node.tiering.hasTieredTopics()) {
                 long nowMillis = node.clocks.retentionMillis(metadata.brokers().size());
-                getContext().getSystem().eventStream().tell(new EventStream.Publish<>(new TieringCheck(nowMillis)));
+                TieringCheck check = new TieringCheck(nowMillis, node.tiering.isStoreShared(metadata));
+                getContext().getSystem().eventStream().tell(new EventStream.Publish<>(check));
             }
         }
         return this;

@@ -28,11 +28,15 @@ import java.util.concurrent.TimeUnit;
 /**
  * A store with one file for each object, which only the owner can read. Several processes can share it.
  *
- * <p>A missing root is an outage, such as an unmounted file system. It never looks like an empty store.
+ * <p>A missing root is an outage, such as an unmounted file system. It never looks like an empty store. A mount
+ * point remains when it is unmounted, so a broker also requires a marker file in the root.
  */
 final class DirectoryStore implements ObjectStore {
     /** The directory with the files of unfinished puts. Listings omit it, and no topic can have this name. */
     static final String TEMPORARY = ".tmp~";
+
+    /** The empty file that distinguishes a store from its mount point. Listings omit it. */
+    static final String MARKER = "millrace-store";
 
     private static final long ABANDONED_MILLIS = TimeUnit.HOURS.toMillis(1);
     private static final int RENAME_ATTEMPTS = 100;
@@ -43,10 +47,12 @@ final class DirectoryStore implements ObjectStore {
     private static final int IO_BYTES = 256 << 10;
 
     private final Path root;
+    private final boolean needsMarker;
     private volatile long cleanedMillis;
 
-    DirectoryStore(Path root) {
+    DirectoryStore(Path root, boolean needsMarker) {
         this.root = root;
+        this.needsMarker = needsMarker;
     }
 
     void createRoot() throws IOException {
@@ -57,6 +63,9 @@ final class DirectoryStore implements ObjectStore {
             }
             createDirectories(existing, root);
             fsyncParents(existing, root);
+            if (needsMarker && !Files.exists(root.resolve(MARKER))) {
+                fsyncParents(root, Files.write(root.resolve(MARKER), new byte[0]));
+            }
         } catch (IOException e) {
             throw failure("create", "", e);
         }
@@ -89,6 +98,7 @@ final class DirectoryStore implements ObjectStore {
         } catch (IOException e) {
             throw failure("write", key, e);
         }
+        requireMarker(); // The file system may have been unmounted meanwhile.
     }
 
     /** Retries, because a concurrent delete can remove a parent while it is empty. */
@@ -187,7 +197,7 @@ final class DirectoryStore implements ObjectStore {
                     requireMissing("list", key, e);
                     continue;
                 }
-                if (!child.endsWith(TEMPORARY) && !child.endsWith("lost+found")) {
+                if (!child.endsWith(TEMPORARY) && !child.endsWith("lost+found") && !key.equals(MARKER)) {
                     visitor.visit(attributes.isDirectory() ? key + "/" : key);
                 }
             }
@@ -205,7 +215,15 @@ final class DirectoryStore implements ObjectStore {
     public void close() {}
 
     private Path pathOf(String key) throws IOException {
+        requireMarker();
         return root.resolve(ObjectStores.confined(key));
+    }
+
+    private void requireMarker() throws IOException {
+        if (needsMarker && !Files.exists(root.resolve(MARKER))) {
+            throw new IOException("cannot use " + urlOf("") + ": it has no file " + MARKER + ". Check the path, and"
+                    + " that it is mounted. Create that empty file only if this is the directory of all brokers");
+        }
     }
 
     /** Throws, unless the exception means that the store is available and does not have the key. */
@@ -213,6 +231,7 @@ final class DirectoryStore implements ObjectStore {
         if (!(e instanceof NoSuchFileException) || !Files.isDirectory(root)) {
             throw failure(action, key, e);
         }
+        requireMarker();
     }
 
     private IOException failure(String action, String key, IOException e) {

@@ -21,11 +21,20 @@ public final class ObjectStores {
      * @throws IllegalArgumentException if the URL is invalid
      */
     public static ObjectStore open(String url) {
+        return create(url, false);
+    }
+
+    /** Like {@link #open}, but a directory is unavailable without the marker file that {@link #check} creates. */
+    public static ObjectStore openMarked(String url) {
+        return create(url, true);
+    }
+
+    private static ObjectStore create(String url, boolean needsMarker) {
         URI uri = parse(url);
         if ("s3".equals(uri.getScheme())) {
             return S3Store.open(S3Location.of(uri));
         } else if ("file".equals(uri.getScheme()) && uri.getAuthority() == null && uri.getQuery() == null) {
-            return new DirectoryStore(Path.of(uri.getPath()).normalize());
+            return new DirectoryStore(Path.of(uri.getPath()).normalize(), needsMarker);
         }
         throw invalid("expected s3://bucket/prefix or file:///directory");
     }

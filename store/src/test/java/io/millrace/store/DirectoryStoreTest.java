@@ -60,4 +60,19 @@ class DirectoryStoreTest extends ObjectStoreContract {
 
         assertThat(store.directories("")).isEmpty();
     }
+
+    @Test
+    void mountPointWithoutTheMarkerIsAnOutageOnlyForBrokers() throws IOException {
+        ObjectStore marked = ObjectStores.openMarked(store.urlOf(""));
+        ObjectStores.check(marked, "");
+        assertThat(keys("")).isEmpty();
+        Files.move(root, root.resolveSibling("unmounted"));
+        ObjectStores.check(store, ""); // as a backup does, or a broker with an empty data directory
+
+        assertOutage(() -> marked.put("a/b", BYTES, 1), "mounted");
+        assertOutage(() -> marked.get("a/b", 0, 1), "mounted");
+        assertOutage(() -> marked.delete("a/b"), "mounted");
+        assertOutage(() -> marked.directories(""), "mounted");
+        assertThat(keys("")).isEmpty();
+    }
 }

@@ -1,4 +1,5 @@
 package io.millrace.cli;
+import java.nio.file.StandardCopyOption;
 import java.util.Objects;
 
 import static org.assertj.core.api.Assertions.assertThat;
@@ -212,6 +213,7 @@ class TieredReadersTest {
     void readersWaitForTheEndOfAnOutage() throws IOException {
         client.admin().createTopic("routed", 1, 1);
         Path unmounted = Files.move(store, store.resolveSibling("unmounted"));
+        Files.createDirectory(store); // the mount point
         try (var kafka = kafka(IsolationLevel.READ_COMMITTED, "outage", "local");
                 var queue = client.queue("workers", "outage")) {
             try {
@@ -224,7 +226,7 @@ class TieredReadersTest {
                 assertThat(metric("read_failures_total")).isPositive();
                 get("/ready");
             } finally {
-                Files.move(unmounted, store);
+                Files.move(unmounted, store, StandardCopyOption.ATOMIC_MOVE);
             }
             assertThat(take(2, () -> poll(kafka))).containsExactly("kept", "tail");
             List<QueueMessage> messages = take(2, () -> queue.receive(2, POLL));

@@ -88,6 +88,14 @@ class DataFixtureTest {
         }
     }
 
+    @Test
+    void brokerWithoutAStoreRefusesTieredTopics() throws IOException {
+        try (EmbeddedCluster cluster = EmbeddedCluster.stopped(Map.of())) {
+            unzip(fixture(FeatureRange.TIERED_STORAGE), cluster.dataDirectory(1));
+            assertThatThrownBy(() -> cluster.startBroker(1)).hasMessageContainingAll("payments is tiered", STORE_URL);
+        }
+    }
+
     private static void checkRecords(MillraceClient client) {
         assertThat(read(client, "orders", 3)).containsExactly("0:a", "1:b", "2:c");
         StoredRecord first = client.reader("orders", 0)

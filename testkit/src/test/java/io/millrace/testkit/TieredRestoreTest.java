@@ -112,6 +112,7 @@ class TieredRestoreTest {
     void kafkaGroupReadsAndCommitsAcrossTheRestoredEnd() {
         assertThat(cli(target, "topic restore orders --as read --from " + store))
                 .containsPattern("0 +0 +5\\s+1 +0 +0")
+                .contains("Deleting that topic")
                 .doesNotContain("no manifest");
         assertThat(to.admin().describeTopic("read").partitions().get(0).leaderTerm())
                 .isLessThan(

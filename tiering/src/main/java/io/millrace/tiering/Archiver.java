@@ -1,4 +1,6 @@
 package io.millrace.tiering;
+import java.util.concurrent.atomic.AtomicInteger;
+import io.millrace.partition.replica.remote.UploadScheduler;
 
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.remote.DamagedObjectException;
@@ -23,6 +25,14 @@ public final class Archiver {
     /** The references in a page. A million objects need three levels of pages. */
     public static final int PAGE_REFS = 64;
 
+    /** A partition uploads nothing while it sweeps, so a long sweep is spread over several rounds. */
+    static final int SWEEP_DELETIONS_MAX = 256;
+
+    /** The signal that ends a listing early. */
+    private static final class SweepLimitException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+    }
+
     private final ObjectStore store;
     private final RemoteReader reader;
     private final int pageRefs;
@@ -44,6 +54,10 @@ public final class Archiver {
                 base == null ? initial(partition) : discardsAll ? empty(partition) : committed(partition, base);
         ManifestEditor editor = new ManifestEditor(reader, previous);
         editor.applyRetention(round);
+        editor.copyInheritedPages(store, directory, round.generation());
+        if (base == null && editor.damage().isPresent() && initial(partition).startOffset() > previous.startOffset()) {
+            throw new IOException("the retention of the source topic has deleted a page during the restore");
+        }
         if (base != null && editor.endOffset() < round.uploadEndOffset()) {
             DataObjectWriter writer = new DataObjectWriter(editor.endOffset(), round.objectBytes());
             writer.fill(local, round.uploadEndOffset());
@@ -71,7 +85,7 @@ public final class Archiver {
                 .filter(unneeded -> unneeded.startsWith(directory))
                 .toList();
         boolean leavesOrphans = editor.needsSweep() || (discardsAll && base != null && base.sizeBytes() > 0);
-        return new RemoteLog.Prepared(pointer, garbage, round.sweep() || leavesOrphans);
+        return new RemoteLog.Prepared(pointer, garbage, round.sweep() || leavesOrphans, editor.damage());
     }
 
     private static RemoteManifest empty(RemotePartition partition) {
@@ -113,12 +127,23 @@ public final class Archiver {
     }
 
     /** See {@link RemoteLog#collect}. */
-    public void collect(RemotePartition partition, RemoteLog.Prepared committed) throws IOException {
+    public UploadScheduler.Outcome collect(RemotePartition partition, RemoteLog.Prepared committed) throws IOException {
         for (String key : committed.garbage()) {
             store.delete(key);
         }
-        if (committed.needsSweep()) {
-            RemoteManifest manifest = reader.manifest(committed.pointer().key());
+        if (committed.needsSweep() && !sweep(partition, committed)) {
+            return UploadScheduler.Outcome.PARTLY_SWEPT;
+        } else if (committed.damage().isPresent()) {
+            throw committed.damage().get();
+        }
+        return UploadScheduler.Outcome.COMPLETE;
+    }
+
+    /** Deletes unreachable objects. Returns false if it has stopped at its limit. */
+    private boolean sweep(RemotePartition partition, RemoteLog.Prepared committed) throws IOException {
+        RemoteManifest manifest = reader.manifest(committed.pointer().key());
+        AtomicInteger deleted = new AtomicInteger();
+        try {
             store.forEachKey(partition.directory(), key -> {
                 ObjectKeys.Name name =
                         ObjectKeys.parse(partition.directory(), key).orElse(null);
@@ -126,8 +151,14 @@ public final class Archiver {
                         && name.generation().compareTo(committed.pointer().generation()) < 0
                         && !isReachable(manifest, key, name)) {
                     store.delete(key);
+                    if (deleted.incrementAndGet() == SWEEP_DELETIONS_MAX) {
+                        throw new SweepLimitException();
+                    }
                 }
             });
+            return true;
+        } catch (SweepLimitException e) {
+            return false;
         }
     }
 

@@ -1,4 +1,7 @@
 package io.millrace.tiering;
+import io.millrace.partition.replica.remote.DamagedObjectException;
+import java.util.Optional;
+import java.util.stream.LongStream;
 
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.replica.remote.UploadRound;
@@ -12,6 +15,7 @@ final class ManifestEditor {
     private final RemoteReader reader;
     private final List<ObjectRef> refs;
     private final List<String> garbage = new ArrayList<>();
+    private Optional<DamagedObjectException> damage = Optional.empty();
     private boolean needsSweep;
     private long startOffset;
     private long endOffset;
@@ -36,7 +40,12 @@ final class ManifestEditor {
                 needsSweep |= first.level() > 0; // A page can cover any number of objects, so it is not expanded.
                 startOffset = Math.max(startOffset, first.endOffset());
             } else if (first.level() > 0) {
-                expand(0);
+                try {
+                    expand(0);
+                } catch (DamagedObjectException e) {
+                    damage = Optional.of(e); // The page stays until all of its records have expired.
+                    return;
+                }
             } else {
                 return;
             }
@@ -58,9 +67,31 @@ final class ManifestEditor {
     }
 
     private void expand(int position) throws IOException {
-        ObjectRef page = refs.remove(position);
-        refs.addAll(position, reader.children(page));
-        garbage.add(page.key());
+        refs.addAll(position + 1, reader.children(refs.get(position)));
+        garbage.add(refs.remove(position).key());
+    }
+
+    /** Copies the pages of other directories, because their owner deletes a page before all of its data objects. */
+    void copyInheritedPages(ObjectStore store, String directory, Generation generation) throws IOException {
+        copyPages(refs, store, directory, generation);
+    }
+
+    private void copyPages(List<ObjectRef> siblings, ObjectStore store, String directory, Generation generation)
+            throws IOException {
+        for (int i = 0; i < siblings.size(); i++) {
+            ObjectRef ref = siblings.get(i);
+            if (ref.level() > 0 && !ref.key().startsWith(directory)) {
+                List<ObjectRef> children;
+                try {
+                    children = new ArrayList<>(reader.children(ref));
+                } catch (DamagedObjectException e) {
+                    damage = Optional.of(e);
+                    continue;
+                }
+                copyPages(children, store, directory, generation);
+                siblings.set(i, writePage(children, store, directory, generation));
+            }
+        }
     }
 
     void append(ObjectRef object) {
@@ -76,21 +107,35 @@ final class ManifestEditor {
             if (tail.stream().anyMatch(ref -> ref.level() != first.level())) {
                 return;
             }
-            byte[] bytes = JsonFormat.encode(tail);
-            ObjectRef page = new ObjectRef(
-                    ObjectKeys.range(directory, ObjectKeys.PAGES, first.baseOffset(), endOffset, generation),
-                    first.level() + 1,
-                    first.baseOffset(),
-                    endOffset,
-                    tail.stream().mapToLong(ObjectRef::maxTimestampMillis).max().orElseThrow(),
-                    ObjectRef.sizeOf(tail),
-                    bytes.length,
-                    Block.checksum(bytes, 0, bytes.length));
-            store.put(page.key(), bytes, bytes.length);
-            var unused = reader.children(page); // verifies the upload
+            ObjectRef page = writePage(tail, store, directory, generation);
             tail.clear();
             refs.add(page);
         }
+    }
+
+    private ObjectRef writePage(List<ObjectRef> children, ObjectStore store, String directory, Generation generation)
+            throws IOException {
+        ObjectRef first = children.get(0);
+        long end = children.get(children.size() - 1).endOffset();
+        byte[] bytes = JsonFormat.encode(children);
+        LongStream timestamps = children.stream().mapToLong(ObjectRef::maxTimestampMillis);
+        ObjectRef page = new ObjectRef(
+                ObjectKeys.range(directory, ObjectKeys.PAGES, first.baseOffset(), end, generation),
+                first.level() + 1,
+                first.baseOffset(),
+                end,
+                timestamps.max().orElseThrow(),
+                ObjectRef.sizeOf(children),
+                bytes.length,
+                Block.checksum(bytes, 0, bytes.length));
+        store.put(page.key(), bytes, bytes.length);
+        var unused = reader.children(page); // verifies the upload
+        return page;
+    }
+
+    /** Returns the failure of a page that could not be expanded or copied. The manifest still refers to that page. */
+    Optional<DamagedObjectException> damage() {
+        return damage;
     }
 
     long endOffset() {

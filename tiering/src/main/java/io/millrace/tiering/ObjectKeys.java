@@ -42,6 +42,10 @@ public final class ObjectKeys {
         return topicDirectory + partition + "/";
     }
 
+    static String clusterOf(String key) {
+        return key.split("/", 2)[0];
+    }
+
     static String directoryOfManifest(String key) {
         return key.substring(0, key.lastIndexOf(MANIFESTS));
     }

@@ -5,7 +5,7 @@ import java.util.SortedMap;
 
 /**
  * The immutable description of a partition's remote log. Older references are grouped into a tree of pages, so its size
- * is logarithmic in the number of objects. The first reference is always a data object.
+ * is logarithmic in the number of objects. The first reference is a data object, or a damaged page.
  *
  * @param startOffset the first readable offset, which may be inside the first object
  * @param endOffset exclusive

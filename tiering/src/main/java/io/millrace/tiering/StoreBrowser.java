@@ -1,4 +1,8 @@
 package io.millrace.tiering;
+import java.util.Set;
+import java.util.TreeSet;
+import io.millrace.partition.replica.remote.DamagedObjectException;
+import java.util.Optional;
 
 import io.millrace.store.ObjectStore;
 import io.netty.util.concurrent.DefaultThreadFactory;
@@ -28,9 +32,17 @@ public final class StoreBrowser {
     private static final int CANDIDATES_SHOWN = 5;
     private static final Pattern DIRECTORY = Pattern.compile("((?!\\.\\.?/)[\\w.-]{1,255}/){0," + TOPIC_DEPTH + "}");
 
-    /** A summary of a partition's latest manifest. {@code firstObjectMillis} is the largest long if it is empty. */
+    /**
+     * A summary of a partition's latest manifest. {@code firstObjectMillis} is the largest long if it is empty.
+     *
+     * @param clusterIds the clusters that own its data objects
+     */
     public record StoredPartition(
-            RemoteManifest.Topic topic, long startOffset, long endOffset, long firstObjectMillis) {}
+            RemoteManifest.Topic topic,
+            long startOffset,
+            long endOffset,
+            long firstObjectMillis,
+            Set<String> clusterIds) {}
 
     /** A topic's directory, with those partitions that have a manifest. There is at least one. */
     public record StoredTopic(String directory, String url, NavigableMap<Integer, StoredPartition> partitions) {
@@ -119,7 +131,12 @@ public final class StoreBrowser {
             throw new IOException(foreign.size() + " topics match. Use the URL of one, such as: "
                     + foreign.stream().limit(CANDIDATES_SHOWN).map(store::urlOf).collect(Collectors.joining(" ")));
         }
-        return readTopic(foreign.get(0));
+        StoredTopic source = readTopic(foreign.get(0));
+        if (source.partitions().values().stream().anyMatch(it -> it.clusterIds().contains(ownClusterId))) {
+            throw new IOException(source.url() + " refers to objects of this cluster, which deletes them with their"
+                    + " original topic. Copy the records with 'millrace mirror' or a backup instead");
+        }
+        return source;
     }
 
     private static long depthOf(String directory) {
@@ -137,8 +154,10 @@ public final class StoreBrowser {
                 String number = child.substring(directory.length(), child.length() - 1);
                 if (number.matches("\\d{1,4}")) {
                     reads.add(pool.submit(() -> {
-                        reader.latestManifest(child)
-                                .ifPresent(manifest -> partitions.put(Integer.valueOf(number), summarize(manifest)));
+                        Optional<RemoteManifest> manifest = reader.latestManifest(child);
+                        if (manifest.isPresent()) {
+                            partitions.put(Integer.valueOf(number), summarize(manifest.get()));
+                        }
                         return true;
                     }));
                 }
@@ -160,9 +179,36 @@ public final class StoreBrowser {
         return new StoredTopic(directory, store.urlOf(directory), partitions);
     }
 
-    private static StoredPartition summarize(RemoteManifest manifest) {
+    private StoredPartition summarize(RemoteManifest manifest) throws IOException {
         List<ObjectRef> objects = manifest.objects();
         long millis = objects.isEmpty() ? Long.MAX_VALUE : objects.get(0).maxTimestampMillis();
-        return new StoredPartition(manifest.topic(), manifest.startOffset(), manifest.endOffset(), millis);
+        Set<String> owners = new TreeSet<>();
+        addOwners(objects, owners);
+        return new StoredPartition(manifest.topic(), manifest.startOffset(), manifest.endOffset(), millis, owners);
+    }
+
+    /** Each cluster owns one range of offsets, so a bisection finds all of them with few reads. */
+    private void addOwners(List<ObjectRef> refs, Set<String> owners) throws IOException {
+        if (refs.isEmpty()) {
+            return;
+        }
+        String first = ownerAtEdge(refs, true);
+        if (first.equals(ownerAtEdge(refs, false))) {
+            owners.add(first);
+        } else if (refs.size() == 1) {
+            addOwners(reader.children(refs.get(0)), owners);
+        } else {
+            addOwners(refs.subList(0, refs.size() / 2), owners);
+            addOwners(refs.subList(refs.size() / 2, refs.size()), owners);
+        }
+    }
+
+    private String ownerAtEdge(List<ObjectRef> refs, boolean first) throws IOException {
+        ObjectRef ref = refs.get(first ? 0 : refs.size() - 1);
+        try {
+            return ref.level() == 0 ? ObjectKeys.clusterOf(ref.key()) : ownerAtEdge(reader.children(ref), first);
+        } catch (DamagedObjectException e) {
+            return ObjectKeys.clusterOf(ref.key()); // The other records can still be restored.
+        }
     }
 }

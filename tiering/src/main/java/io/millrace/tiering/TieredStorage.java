@@ -1,4 +1,5 @@
 package io.millrace.tiering;
+import io.millrace.partition.replica.remote.UploadScheduler;
 
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
@@ -181,11 +182,8 @@ public final class TieredStorage implements Closeable {
         }
 
         @Override
-        public CompletionStage<?> collect(Prepared committed) {
-            return submit(storage.deletions, () -> {
-                storage.archiver.collect(partition, committed);
-                return true;
-            });
+        public CompletionStage<UploadScheduler.Outcome> collect(Prepared committed) {
+            return submit(storage.deletions, () -> storage.archiver.collect(partition, committed));
         }
 
         @Override

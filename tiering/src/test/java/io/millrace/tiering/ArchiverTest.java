@@ -1,4 +1,8 @@
 package io.millrace.tiering;
+import java.util.Objects;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.partition.replica.remote.UploadScheduler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -127,6 +131,80 @@ class ArchiverTest {
         assertThat(state.logStartOffset()).isEqualTo(startOffset);
         assertThat(state.transactions().lastStableOffset(3)).isEqualTo(2);
         assertThat(state.committedCopy().toBytes()).isEqualTo(bytes);
+    }
+
+    @Test
+    void restoredTopicOutlivesThePagesOfItsSource() throws IOException {
+        ManifestPointer source = upload(null, 0, 12);
+        RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+        ManifestPointer pointer = restoreAndAppend(restored, 0);
+        var unused = upload(source, 2, 13);
+
+        assertThat(store.keys(restored.directory() + ObjectKeys.DATA)).isEmpty();
+        var next = archiver.prepare(restored, Fixtures.round(pointer, 2, 13), Fixtures.endlessLog(1));
+        archiver.collect(restored, new RemoteLog.Prepared(next.pointer(), List.of(), true, next.damage()));
+        assertReadable(reader.manifest(next.pointer().key()), 2, 13, 1);
+    }
+
+    @Test
+    void restoreIsRepeatedIfTheSourceReplacesAPageButNotIfOneIsLost() throws IOException {
+        ManifestPointer source = upload(null, 0, 12);
+        RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+        store.faults = (request, key, effect) -> {
+            if (key.contains(ObjectKeys.PAGES)) {
+                store.faults = MemoryStore.Faults.NONE;
+                var unused = upload(source, 2, 13);
+            }
+            effect.run();
+        };
+        assertThatThrownBy(() -> restoreAndAppend(restored, 0)).hasMessageContaining("during the restore");
+
+        store.keys(PARTITION.directory() + ObjectKeys.PAGES).forEach(store.objects::remove);
+        var unused = new StoreBrowser(store).findSource(store.urlOf("old"), "", "new");
+        assertThat(restoreAndAppend(restored, 1).endOffset()).isEqualTo(14);
+    }
+
+    @Test
+    void sourceThatRefersToTheOwnClusterIsRefused() throws IOException {
+        var unused = upload(null, 0, 3);
+        RemotePartition middle = Fixtures.partition("middle", 1, Optional.of(PARTITION.topicDirectory()));
+        unused = restoreAndAppend(middle, 1);
+        unused = restoreAndAppend(Fixtures.partition("last", 1, Optional.of(middle.topicDirectory())), 9);
+        StoreBrowser browser = new StoreBrowser(store);
+
+        for (String own : List.of("old", "middle")) {
+            assertThatThrownBy(() -> browser.findSource(store.urlOf("last"), "", own))
+                    .hasMessageContaining("refers to objects of this cluster");
+        }
+        assertThat(browser.findSource(store.urlOf("last"), "", "new").partitions())
+                .hasSize(1);
+    }
+
+    @Test
+    void longSweepContinuesInALaterRound() throws IOException {
+        int end = Archiver.SWEEP_DELETIONS_MAX * 3 / 4; // There are about as many pages as data objects.
+        var trim = archiver.prepare(PARTITION, Fixtures.round(upload(null, 0, end), end, 0), Fixtures.endlessLog(1));
+        UploadScheduler scheduler = new UploadScheduler(2, end, 0);
+        scheduler.onFinished(archiver.collect(PARTITION, trim), 0);
+        assertThat(store.keys("")).hasSizeGreaterThan(100);
+
+        var log = new UploadScheduler.LogState(trim.pointer(), end, end, List.of());
+        var policy = new TieringPolicy(TieringSimulation.UNUSED_LOG, Retention.FOREVER, 0, 1, false, false);
+        UploadRound next =
+                scheduler.next(log, policy, Retention.FOREVER, 0, 5_000).orElseThrow();
+        assertThat(archiver.collect(PARTITION, archiver.prepare(PARTITION, next, Fixtures.endlessLog(1))))
+                .isEqualTo(UploadScheduler.Outcome.COMPLETE);
+        assertThat(store.keys("")).hasSize(1);
+    }
+
+    private ManifestPointer restoreAndAppend(RemotePartition partition, int records) throws IOException {
+        Archiver other = new Archiver(store, new RemoteReader(store, 0), 2);
+        ManifestPointer pointer = null;
+        for (int i = 0; i <= records; i++) {
+            UploadRound round = Fixtures.round(pointer, 0, pointer == null ? 0 : pointer.endOffset() + 1);
+            pointer = other.prepare(partition, round, Fixtures.endlessLog(1)).pointer();
+        }
+        return Objects.requireNonNull(pointer);
     }
 
     /** Runs complete rounds that each upload one record. */

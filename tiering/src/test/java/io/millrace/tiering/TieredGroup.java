@@ -59,6 +59,7 @@ final class TieredGroup implements AutoCloseable {
     volatile boolean enabled;
     volatile boolean paused;
     volatile Retention localRetention = NOTHING;
+    boolean isStoreShared = true;
     int leader = 1;
     /** The cluster's time. Each write advances it by a second. */
     long nowMillis;
@@ -222,7 +223,7 @@ final class TieredGroup implements AutoCloseable {
     }
 
     void check() {
-        actors.tellAll(new TieringCheck(nowMillis));
+        actors.tellAll(new TieringCheck(nowMillis, isStoreShared));
         actors.tellAll(new PartitionControl.ApplyRetention(nowMillis));
     }
 

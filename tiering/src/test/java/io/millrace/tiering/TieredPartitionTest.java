@@ -1,4 +1,5 @@
 package io.millrace.tiering;
+import io.millrace.partition.replica.api.RemoteStatus;
 
 import static io.millrace.tiering.TieredGroup.COMMITTED;
 import static io.millrace.tiering.TieredGroup.UNCOMMITTED;
@@ -185,6 +186,45 @@ class TieredPartitionTest {
     }
 
     @Test
+    void brokerWithAnotherStoreNeitherUploadsNorDeletes() {
+        TieredGroup group = tiered(1);
+        group.localRetention = Retention.FOREVER;
+        group.write(30);
+        group.awaitUploaded(1);
+        group.isStoreShared = false;
+        group.check();
+        group.write(1);
+        group.localRetention = TieredGroup.NOTHING;
+        for (int i = 0; i < 100; i++) {
+            group.check();
+            group.write(1);
+        }
+        assertThat(group.remote(1))
+                .extracting(RemoteStatus::localStartOffset, RemoteStatus::uploadedEndOffset)
+                .containsExactly(0L, 30L);
+        group.isStoreShared = true;
+        group.awaitTiered(1);
+    }
+
+    @Test
+    void damagedPageIsReportedAndDoesNotStopUploads() {
+        TieredGroup group = tiered(1);
+        group.write(410);
+        group.awaitTiered(1);
+        String page = group.keys(ObjectKeys.PAGES).get(0);
+        store.bytesOf(page)[100] ^= 1;
+        group.trim(20);
+        group.write(12);
+        group.awaitTiered(1);
+        group.await(() -> assertThat(group.remote(1).problem()).contains(page));
+
+        store.bytesOf(page)[100] ^= 1;
+        group.write(12);
+        group.await(() -> assertThat(group.remote(1).problem()).isNull());
+        awaitRecords(group, 1, 20);
+    }
+
+    @Test
     void nearlyFullDiskOverridesTheLocalRetention() {
         TieredGroup group = tiered(1);
         group.localRetention = Retention.FOREVER;
@@ -328,7 +368,7 @@ class TieredPartitionTest {
         List<String> records = new ArrayList<>();
         LongStream.range(start, start + 6).forEach(offset -> records.add(offset + ":" + offset));
 
-        // The first leader is deposed while it writes its manifest.
+        // The first leader is deposed while it copies the pages.
         AtomicBoolean isBlocked = new AtomicBoolean();
         CompletableFuture<Boolean> resume = new CompletableFuture<>();
         store.faults = (request, key, effect) -> {
@@ -352,22 +392,22 @@ class TieredPartitionTest {
         records.addAll(first.written);
         first.restart(first.follower());
         first.awaitTiered(1, 2, 3);
-        int keys = first.keys("").size();
+        int keys = first.keys("").size() + 4; // The deposed leader adds three pages and a manifest.
         resume.complete(true);
-        first.await(() -> assertThat(first.keys("")).hasSize(keys + 1));
+        first.await(() -> assertThat(first.keys("")).hasSize(keys));
         first.await(() ->
                 assertThat(first.read(first.follower(), start, UNCOMMITTED)).isEqualTo(records));
 
         TieredGroup second = start(Optional.of(first.partition.topicDirectory()), 1);
-        second.awaitLeader();
         second.await(() -> assertThat(second.actors.status(1).highWatermark()).isEqualTo(start + 26));
+        second.awaitLeader();
         second.restart(1);
         second.awaitLeader();
         assertThat(second.read(1, start, UNCOMMITTED)).isEqualTo(records);
         second.trim(start + 25);
         second.write(12);
         second.awaitTiered(1);
-        assertThat(first.keys("")).hasSize(keys + 1);
+        assertThat(first.keys("")).hasSize(keys);
         assertThat(store.keys("lost/")).isEqualTo(sourceKeys);
     }
 

@@ -34,7 +34,7 @@ public final class TieringSimulation {
     private static final long DAY_MILLIS = 24 * 3_600_000L;
     private static final String CLUSTER = "cluster";
     /** A policy needs a log, but the simulation calls the archivers directly. This one never starts a thread. */
-    private static final RemoteLog UNUSED_LOG = new TieredStorage(
+    static final RemoteLog UNUSED_LOG = new TieredStorage(
                     new MemoryStore(), new TieredStorage.Settings(0, 1, Duration.ZERO))
             .logOf(new ReplicaId("orders", 1, 0, 1), Fixtures.partition(CLUSTER, 1, Optional.empty()));
 
@@ -307,9 +307,9 @@ public final class TieringSimulation {
 
         void collect(SimulatedReplica replica, UploadScheduler owner, RemoteLog.Prepared committed) {
             try {
-                replica.archiver.collect(partition, committed);
+                UploadScheduler.Outcome outcome = replica.archiver.collect(partition, committed);
                 note(Event.DEPOSED_LEADER_COLLECTED, owner != leader.scheduler);
-                finish(replica, owner, UploadScheduler.Outcome.COMPLETE);
+                finish(replica, owner, outcome);
             } catch (IOException e) {
                 finish(replica, owner, UploadScheduler.Outcome.NOT_COLLECTED);
             }

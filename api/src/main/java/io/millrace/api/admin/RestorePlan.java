@@ -45,6 +45,8 @@ record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
                 offsets.setStartOffset(stored.startOffset()).setEndOffset(stored.endOffset());
             }
         }
+        response.addWarnings("the restored records still belong to the source topic. Deleting that topic or its"
+                + " directory deletes them, and so does its retention");
         List<Integer> missing = source.partitionsWithoutManifest();
         if (!missing.isEmpty()) {
             response.addWarnings("partitions " + missing + " have no manifest in the store, and start empty");

@@ -1,4 +1,9 @@
 package io.millrace.broker.recovery;
+import java.util.Map;
+import java.util.TreeMap;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.tiering.ObjectKeys;
+import io.millrace.controller.metadata.TieringRules;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.millrace.broker.recovery.RecoveryPlan.Action;
@@ -173,16 +178,25 @@ final class RecoverCommand implements Callable<Integer> {
                 + "; changes to topics, settings, users and ACLs after entry "
                 + source.log(SurvivorReport.METADATA).last().index() + " are lost\n");
         out.println("KEEP       " + plan.count(Action.KEEP) + " partitions that still have a majority");
+        Map<String, TopicMetadata> tiered = new TreeMap<>();
         for (PartitionPlan partition : plan.partitions()) {
+            plan.metadata()
+                    .topic(partition.source().topic())
+                    .filter(topic -> partition.isForced() && TieringRules.isTiered(topic))
+                    .ifPresent(topic -> tiered.put(topic.name(), topic));
             if (partition.action() != Action.KEEP) {
                 out.printf(
                         "%-10s %s:%s %s%n",
                         partition.action(),
                         partition.source().topic(),
                         partition.source().partition(),
-                        describe(partition));
+                        describe(partition, tiered.containsKey(partition.source().topic())));
             }
         }
+        tiered.forEach((name, topic) -> out.printf(
+                "TIERED     %s keeps its uploaded records in the store. To attach them after the recovery:%n"
+                        + "           millrace topic restore --as %s-restored --from REMOTE_STORAGE_URL/%s%n",
+                name, name, ObjectKeys.topicDirectory(source.cluster().clusterId(), name, topic.id(), topic.uuid())));
         for (SurvivorReport survivor : request.survivors()) {
             String where = " on broker " + survivor.brokerId();
             survivor.damaged()
@@ -202,15 +216,16 @@ final class RecoverCommand implements Callable<Integer> {
                 - Groups, queues, routes and the scheduler may repeat recent work.""");
     }
 
-    private static String describe(PartitionPlan partition) {
+    private static String describe(PartitionPlan partition, boolean isTiered) {
         if (!partition.isForced()) {
             return "has no majority and was not chosen, so it remains without a leader";
         }
         OfflineLog.Summary log = partition.log();
+        String lost = isTiered ? "are lost unless they were uploaded" : "are lost";
         String loss = partition.action() == Action.EMPTY
-                ? "has no intact replica: ALL records are lost, and its groups, queues and routes must be reset"
+                ? "has no intact replica: ALL records " + lost + ", and its groups, queues and routes must be reset"
                 : "from broker " + partition.source().brokerId() + ": any records from offset " + log.endOffset()
-                        + " on are lost"
+                        + " on " + lost
                         + (log.newestMillis() > 0
                                 ? " (newest kept: " + Instant.ofEpochMilli(log.newestMillis()) + ")"
                                 : "");

@@ -196,6 +196,20 @@ class OfflineToolsTest {
     }
 
     @Test
+    void planShowsHowToAttachTheUploadedRecordsOfATieredTopic() throws IOException {
+        UUID uuid = UUID.randomUUID();
+        var tiered = new TreeMap<>(Map.of("remote.storage.enable", "true"));
+        var create = new MetadataCommand.CreateTopic(1, "events", uuid, 1, List.of(List.of(2)), tiered, "");
+        try (SegmentedLog log = open(replica(1, SurvivorReport.METADATA), OffsetReader.withoutOffsets())) {
+            log.append(List.of(new Entry(8, 1, EntryType.DATA, MetadataCodec.encode(create))));
+        }
+        assertThat(run(0, recover(1, "--all")))
+                .containsOnlyOnce("unless they were uploaded")
+                .contains("topic restore --as events-restored --from REMOTE_STORAGE_URL/old/events/8-" + uuid)
+                .doesNotContain("orders-restored");
+    }
+
+    @Test
     void quarantinedLogIsSetAside() throws IOException {
         Path quarantined = Files.move(replica(1, ORDERS), replica(1, ORDERS + ".damaged"));
 

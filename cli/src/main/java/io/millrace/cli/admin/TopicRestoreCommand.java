@@ -62,8 +62,7 @@ final class TopicRestoreCommand extends ClientCommand {
             RestoredTopic.Offsets offsets = restored.partitions().get(number);
             table.row(number, offsets.startOffset(), offsets.endOffset());
         }
-        console.print("restored " + created.name() + " from " + restored.sourceUrl() + "\n" + table
-                + "Keep that directory: the topic reads these records from it.\n");
+        console.print("restored " + created.name() + " from " + restored.sourceUrl() + "\n" + table);
         console.warn(restored.warnings());
         console.warn(created.warnings());
     }

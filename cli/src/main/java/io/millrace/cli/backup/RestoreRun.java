@@ -1,4 +1,5 @@
 package io.millrace.cli.backup;
+import io.millrace.client.admin.TopicDescription;
 
 import io.millrace.cli.backup.Manifest.SavedLog;
 import io.millrace.cli.backup.Manifest.SavedTopic;
@@ -381,7 +382,7 @@ final class RestoreRun {
                 && oldestMillis != Long.MAX_VALUE
                 && topic.settings().getOrDefault("cleanup.policy", "delete").contains("delete")) {
             long sizeBytes = admin.describeTopic(topic.name()).partitions().stream()
-                    .mapToLong(partition -> partition.sizeBytes().orElse(Long.MAX_VALUE))
+                    .mapToLong(RestoreRun::sizeBytesMax)
                     .reduce(0, Math::max);
             withholdIfExceeded(
                     topic, "retention.ms", "retention-time", System.currentTimeMillis() - oldestMillis, names);
@@ -391,6 +392,12 @@ final class RestoreRun {
         settings.keySet().retainAll(names);
         names.removeAll(settings.keySet());
         admin.alterTopic(topic.name(), settings, List.copyOf(names));
+    }
+
+    /** Returns an upper bound on the size that retention sees. Records that are in both tiers count twice. */
+    static long sizeBytesMax(TopicDescription.PartitionDescription partition) {
+        long remoteBytes = partition.remote().map(it -> it.sizeBytes()).orElse(0L);
+        return partition.sizeBytes().isPresent() ? partition.sizeBytes().getAsLong() + remoteBytes : Long.MAX_VALUE;
     }
 
     /** Removes a retention limit from {@code names} if it might delete restored records at once. */

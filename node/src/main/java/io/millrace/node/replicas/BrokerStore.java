@@ -29,7 +29,7 @@ final class BrokerStore implements ObjectStore {
         this.configured = configured;
     }
 
-    /** Checks the store, and creates its root if it is a directory. */
+    /** Checks the store, and creates its root and marker file if it is a directory. */
     void initialize() throws IOException {
         ObjectStores.check(Objects.requireNonNull(configured), StoreCheck.DIRECTORY);
     }

@@ -1,4 +1,5 @@
 package io.millrace.node.replicas;
+import io.millrace.store.ObjectStore;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TieringRules;
@@ -86,6 +87,7 @@ public final class BrokerTiering implements AutoCloseable {
     private final Task checking = new Task();
     private final Task collecting = new Task();
     private long appliedIndex;
+    private Set<Integer> brokers = Set.of();
     private long lastDeletionMillis = Long.MIN_VALUE;
 
     /**
@@ -98,7 +100,7 @@ public final class BrokerTiering implements AutoCloseable {
         this.clusterId = clusterId;
         Optional<String> url = settings.remoteStorage().url();
         try {
-            this.store = new BrokerStore(url.isPresent() ? ObjectStores.open(url.get()) : null);
+            this.store = new BrokerStore(url.isPresent() ? ObjectStores.openMarked(url.get()) : null);
         } catch (IllegalArgumentException e) {
             throw new InvalidSettingsException(List.of("millrace.remote-storage.url: " + e.getMessage()));
         }
@@ -110,18 +112,29 @@ public final class BrokerTiering implements AutoCloseable {
     }
 
     /**
-     * Checks the store, if there is one, and blocks meanwhile.
+     * Checks the store, if there is one, and blocks meanwhile. It does not mark a directory as the store, because
+     * this broker may be joining a cluster whose store is not mounted here.
      *
      * @throws StartupException if it does not work
      */
     public void requireWorkingStore() {
-        try {
-            if (hasStore()) {
-                store.initialize();
-            }
+        if (!hasStore()) {
+            return;
+        }
+        try (ObjectStore unmarked =
+                ObjectStores.open(settings.remoteStorage().url().orElseThrow())) {
+            ObjectStores.check(unmarked, StoreCheck.DIRECTORY);
         } catch (IOException e) {
             throw new StartupException("cannot use millrace.remote-storage.url: " + e.getMessage());
         }
+    }
+
+    /** Returns why this broker must not start: without a store, it could lead partitions that it cannot read. */
+    public Optional<String> startupProblem(ClusterMetadata metadata) {
+        return metadata.topics().values().stream()
+                .filter(topic -> !hasStore() && TieringRules.isTiered(topic))
+                .findFirst()
+                .map(topic -> "topic " + topic.name() + " is tiered, but " + BrokerStore.NOT_CONFIGURED);
     }
 
     private synchronized TieredStorage storage() {
@@ -189,13 +202,16 @@ public final class BrokerTiering implements AutoCloseable {
             }
             checking.isRequested |= ids.isEmpty() != tieredTopicIds.isEmpty();
             tieredTopicIds = ids;
+            checking.isRequested |= !brokers.equals(metadata.brokers().keySet());
+            brokers = Set.copyOf(metadata.brokers().keySet());
         }
         if (!hasStore()) {
             return;
         }
 
+        boolean isInUse = hasTieredTopics();
         checking.startIfDue(monotonicMillis, CHECK_INTERVAL_MILLIS, () -> storage()
-                .inBackground(() -> check.run(clusterId.get(), liveBrokers, hasTieredTopics())));
+                .inBackground(() -> check.run(clusterId.get(), metadata.brokers().keySet(), liveBrokers, isInUse)));
         if (metadata.controllerId().equals(OptionalInt.of(settings.brokerId()))) {
             // An upload that was in flight can complete after the first collection.
             boolean repeats = collecting.endedMillis < lastDeletionMillis + 3 * RETRY_MILLIS;
@@ -229,6 +245,11 @@ public final class BrokerTiering implements AutoCloseable {
     /** Returns whether the cluster had a tiered topic at the last call of {@link #maintain}. */
     public boolean hasTieredTopics() {
         return !tieredTopicIds.isEmpty();
+    }
+
+    /** Returns whether most brokers are known to use this broker's store. */
+    public boolean isStoreShared(ClusterMetadata metadata) {
+        return check.isShared(metadata.brokers().keySet());
     }
 
     /** Returns the status of the tiered partitions that this broker leads. */

@@ -21,6 +21,7 @@ final class StoreCheck {
     private final BrokerStore store;
     private final int brokerId;
     private Set<Integer> missingBefore = Set.of();
+    private volatile Set<Integer> marked = Set.of();
     private volatile Optional<String> problem = Optional.empty();
 
     StoreCheck(BrokerStore store, int brokerId) {
@@ -34,12 +35,20 @@ final class StoreCheck {
     }
 
     /**
+     * Returns whether the last successful check found the markers of most of these brokers. Unlike with a majority of
+     * the live brokers, this cannot hold for the private directory of an isolated broker. Thread-safe.
+     */
+    boolean isShared(Set<Integer> registered) {
+        return registered.stream().filter(marked::contains).count() > registered.size() / 2;
+    }
+
+    /**
      * Runs the check, which blocks. Returns false if it should be repeated soon.
      *
      * @param isInUse whether a topic is tiered. Until then, the operator may be adding the store to one broker after
      *     another. Afterwards, a missing directory is not created again, because it may only be unmounted.
      */
-    boolean run(String clusterId, Set<Integer> brokers, boolean isInUse) {
+    boolean run(String clusterId, Set<Integer> registered, Set<Integer> live, boolean isInUse) {
         Optional<String> found;
         try {
             if (isInUse) {
@@ -47,7 +56,8 @@ final class StoreCheck {
             } else {
                 store.initialize();
             }
-            found = checkMarkers(DIRECTORY + clusterId + "/", isInUse ? brokers : Set.of());
+            readMarkers(DIRECTORY + clusterId + "/");
+            found = reportMissing(!isInUse ? Set.of() : isShared(registered) ? live : registered);
         } catch (IOException e) {
             found = Optional.of(String.valueOf(e.getMessage()));
         }
@@ -60,20 +70,31 @@ final class StoreCheck {
         return found.isEmpty() && missingBefore.isEmpty();
     }
 
-    /** A new broker may not have written its marker yet, so a marker must be missing twice in a row. */
-    private Optional<String> checkMarkers(String directory, Set<Integer> brokers) throws IOException {
-        Set<Integer> missing = new TreeSet<>(brokers);
-        missing.add(brokerId);
-        store.forEachKey(directory, key -> missing.removeIf(id -> key.equals(directory + id)));
-        if (missing.remove(brokerId)) {
+    private void readMarkers(String directory) throws IOException {
+        Set<Integer> found = new TreeSet<>();
+        store.forEachKey(directory, key -> {
+            String name = key.substring(directory.length());
+            if (name.matches("\\d{1,10}")) {
+                found.add((int) Long.parseLong(name));
+            }
+        });
+        if (found.add(brokerId)) {
             store.put(directory + brokerId, new byte[0], 0);
         }
+        marked = found;
+    }
+
+    /** A new broker may not have written its marker yet, so a marker must be missing twice in a row. */
+    private Optional<String> reportMissing(Set<Integer> brokers) {
+        Set<Integer> missing = new TreeSet<>(brokers);
+        missing.removeAll(marked);
         List<Integer> confirmed =
                 missing.stream().filter(missingBefore::contains).toList();
         missingBefore = missing;
         return confirmed.isEmpty()
                 ? Optional.empty()
                 : Optional.of("brokers " + confirmed + " have not written to " + store.urlOf("")
-                        + ". All brokers need the same millrace.remote-storage.url, and a directory must be shared");
+                        + ". All brokers need the same millrace.remote-storage.url, and a directory must be shared."
+                        + " A broker uploads only to a store that most brokers have written to");
     }
 }

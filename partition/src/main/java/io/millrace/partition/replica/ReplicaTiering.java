@@ -46,7 +46,7 @@ final class ReplicaTiering {
     record StepEnded(
             UploadScheduler owner,
             RemoteLog.@Nullable Prepared prepared,
-            UploadScheduler.Outcome onFailure,
+            UploadScheduler.Outcome outcome,
             @Nullable Throwable failure)
             implements ReplicaMessage {}
 
@@ -55,6 +55,7 @@ final class ReplicaTiering {
     private final ActorRef<RaftCommand> raft;
     private final ReplicaContext context;
     private long nowMillis;
+    private boolean isStoreShared;
     private long fullDiskChecks;
 
     // The state of a leader. A change of the role resets it.
@@ -92,6 +93,7 @@ final class ReplicaTiering {
 
     void onCheck(TieringCheck check) {
         nowMillis = check.nowMillis();
+        isStoreShared = check.isStoreShared();
         if (!context.disk().space().followersAcceptRecords() && ++fullDiskChecks % CHECKS_PER_FULL_DISK_REPORT == 0) {
             // This follower accepts no MANIFEST entry, so only a snapshot can tell it what has been uploaded.
             raft.tell(RaftCommand.ReportDroppedEntries.INSTANCE);
@@ -115,7 +117,7 @@ final class ReplicaTiering {
             UploadScheduler owner = scheduler;
             if (state.isRestoring() && state.manifest() != null) {
                 skipRestoredOffsets();
-            } else if (round == null) {
+            } else if (round == null && isStoreShared) {
                 owner.next(logState(), policy, state.spec().retention(), nowMillis, monotonicMillis())
                         .ifPresent(next -> start(owner, next));
             }
@@ -126,8 +128,8 @@ final class ReplicaTiering {
     private void deleteUploadedSegments(TieringPolicy policy) {
         ManifestPointer manifest = state.manifest();
         ReplicaLog.StableFiles files = state.stableFiles().orElse(null);
-        if (manifest != null && files != null) {
-            boolean needsSpace = context.disk().space() != DiskSpace.NORMAL;
+        boolean needsSpace = context.disk().space() != DiskSpace.NORMAL;
+        if (manifest != null && files != null && (isStoreShared || needsSpace)) {
             policy.lastDeletableIndex(files.log().segments(), files.stableIndex(), manifest, nowMillis, needsSpace)
                     .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
             state.transactions().ifPresent(index -> index.removeAbortedBefore(state.localStartOffset()));
@@ -189,8 +191,7 @@ final class ReplicaTiering {
             LogCorruption.find(failure).ifPresent(state::onCorruption);
             FAILURES.warn("{} cannot update its remote log and will retry: {}", state.id(), problem);
         }
-        step.owner()
-                .onFinished(failure == null ? UploadScheduler.Outcome.COMPLETE : step.onFailure(), monotonicMillis());
+        step.owner().onFinished(step.outcome(), monotonicMillis());
         advance();
     }
 
@@ -202,7 +203,8 @@ final class ReplicaTiering {
             proposed = null;
             actor.pipeToSelf(
                     state.remoteLog().orElseThrow().collect(prepared),
-                    (done, failure) -> new StepEnded(owner, null, UploadScheduler.Outcome.NOT_COLLECTED, failure));
+                    (outcome, failure) -> new StepEnded(
+                            owner, null, failure == null ? outcome : UploadScheduler.Outcome.NOT_COLLECTED, failure));
         }
         if (state.isRestoring()) {
             advance();

@@ -25,8 +25,13 @@ public interface RemoteLog {
      *
      * @param garbage the keys that are no longer needed once it is committed
      * @param needsSweep whether there may be other garbage, which only a listing finds
+     * @param damage a page that the round could not read, with which {@link #collect} fails after its work
      */
-    record Prepared(ManifestPointer pointer, List<String> garbage, boolean needsSweep) {}
+    record Prepared(
+            ManifestPointer pointer,
+            List<String> garbage,
+            boolean needsSweep,
+            Optional<DamagedObjectException> damage) {}
 
     /** Reads at least one batch, starting with the first that ends after an offset in the manifest's range. */
     CompletionStage<Batches> read(ManifestPointer manifest, long offset, int maxBytes);
@@ -39,7 +44,7 @@ public interface RemoteLog {
     CompletableFuture<Prepared> prepare(UploadRound round, LocalBatches local);
 
     /** Deletes what a committed manifest no longer needs. This is safe at any later time, on any broker. */
-    CompletionStage<?> collect(Prepared committed);
+    CompletionStage<UploadScheduler.Outcome> collect(Prepared committed);
 
     /** Publishes the leader's status for health and metrics, or withdraws it if it is null. */
     void report(@Nullable RemoteStatus status);

@@ -21,6 +21,9 @@ public final class UploadScheduler {
 
     private static final long SWEEP_INTERVAL_MILLIS = 24 * 3_600_000;
 
+    /** The time between the parts of a long sweep, in which uploads run at full speed. */
+    private static final long SWEEP_PAUSE_MILLIS = 5_000;
+
     /** The arrival times are sampled with an error of at most the lag divided by this. */
     private static final int LAG_PRECISION = 8;
 
@@ -141,13 +144,15 @@ public final class UploadScheduler {
     public enum Outcome {
         NOT_PREPARED,
         NOT_COLLECTED,
+        PARTLY_SWEPT,
         COMPLETE
     }
 
     /** Ends a round. One that has failed may have left orphans. A failed deletion does not delay uploads. */
     public void onFinished(Outcome outcome, long monotonicMillis) {
         if (outcome != Outcome.COMPLETE) {
-            sweepAtMillis = Math.min(sweepAtMillis, monotonicMillis + FIRST_SWEEP_MILLIS);
+            long delayMillis = outcome == Outcome.PARTLY_SWEPT ? SWEEP_PAUSE_MILLIS : FIRST_SWEEP_MILLIS;
+            sweepAtMillis = Math.min(sweepAtMillis, monotonicMillis + delayMillis);
         }
         isManifestStale |= outcome == Outcome.NOT_PREPARED;
         retryDelay = outcome == Outcome.NOT_PREPARED ? Backoff.OBJECT_STORE.after(retryDelay) : Duration.ZERO;
