@@ -1,4 +1,9 @@
 package io.millrace.broker;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import akka.actor.typed.DispatcherSelector;
+import java.util.concurrent.Semaphore;
+import akka.actor.typed.ActorSystem;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -45,6 +50,31 @@ import org.junit.jupiter.api.io.TempDir;
 class BrokerLifecycleTest {
     @TempDir
     private Path directory = Path.of("unset");
+
+    /** A broker that starts with thousands of replicas keeps these threads busy for a long time. */
+    @Test
+    void metadataChangesCommitWhileAllLogThreadsAreBusy() throws Exception {
+        try (TestBroker broker = TestBroker.start(directory, Map.of())) {
+            ActorSystem<?> system = broker.broker().system();
+            int threads = system.settings().config().getInt(ReplicaContext.LOG_DISPATCHER + ".fork-join-executor.parallelism-max");
+            Semaphore busy = new Semaphore(0);
+            Semaphore done = new Semaphore(0);
+            try {
+                for (int i = 0; i < threads; i++) {
+                    system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER)).execute(() -> {
+                        busy.release();
+                        done.acquireUninterruptibly();
+                    });
+                    busy.acquire();
+                }
+                var admin = AdminServiceGrpc.newBlockingStub(broker.channel()).withDeadlineAfter(20, TimeUnit.SECONDS);
+                var change = AlterBrokerConfigRequest.newBuilder().putSettings("reassignment.max-per-broker", "2");
+                assertThat(admin.alterBrokerConfig(change.build())).isNotNull();
+            } finally {
+                done.release(threads);
+            }
+        }
+    }
 
     @Test
     void restartKeepsAcknowledgedRecordsAndDeletesOrphanedReplicas() throws Exception {

@@ -1,4 +1,5 @@
 package io.millrace.controller.quorum;
+import akka.actor.typed.DispatcherSelector;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -185,7 +186,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         this.proposalsMax = proposalsMax;
         this.logBytesMax = logBytesMax;
         ActorRef<RaftEvent> owner = context.messageAdapter(RaftEvent.class, FromRaft::new);
-        this.raft = context.spawn(raft.apply(owner), "raft");
+        this.raft = context.spawn(raft.apply(owner), "raft", DispatcherSelector.sameAsParent());
         context.watch(this.raft);
         this.leadershipTransfer = new LeadershipTransfer(context, 0, this.raft, peers::isReachable);
         this.statusRequests =

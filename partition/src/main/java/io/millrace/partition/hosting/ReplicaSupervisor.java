@@ -91,7 +91,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
         startedMillis = monotonicMillis.getAsLong();
         ActorRef<ReplicaMessage> started = getContext()
                 .spawnAnonymous(replicaFactory.apply(
-                        new InstanceContext(reopenAfter, getContext().getSelf().narrow())));
+                        new InstanceContext(reopenAfter, getContext().getSelf().narrow())), DispatcherSelector.sameAsParent());
         getContext().watch(started);
         if (reassignment != null) {
             started.tell(reassignment);

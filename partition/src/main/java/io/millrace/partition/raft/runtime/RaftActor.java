@@ -107,7 +107,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                         actor.messageAdapter(LogWriter.Event.class, FromLog::new),
                         context.metrics()::fsynced),
                 "log",
-                DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
+                ReplicaContext.logDispatcher(group.id()));
         actor.watchWith(writer, WriterStopped.INSTANCE);
     }
 

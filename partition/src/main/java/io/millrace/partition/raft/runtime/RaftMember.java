@@ -127,7 +127,7 @@ final class RaftMember {
                 group.offsets(),
                 context.caches(),
                 context.raft().inflightBytesMax(), // the local disk may lag as far as a follower may
-                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER)),
+                actor.getSystem().dispatchers().lookup(ReplicaContext.logDispatcher(group.id())),
                 context.openLogs().readAheadCache(),
                 context.openLogs().slices(),
                 context.monotonicMillis());
@@ -164,7 +164,7 @@ final class RaftMember {
                 context.raft().electionTimeoutMillisMax());
         this.snapshots = new SnapshotSender(
                 opened,
-                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER)),
+                actor.getSystem().dispatchers().lookup(ReplicaContext.logDispatcher(group.id())),
                 () -> ThreadLocalRandom.current().nextLong());
         this.sender = new LogSender(actor, timers, group, context, core, log, snapshots, this::send);
         context.openLogs()

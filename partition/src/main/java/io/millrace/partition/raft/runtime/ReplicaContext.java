@@ -1,4 +1,6 @@
 package io.millrace.partition.raft.runtime;
+import akka.actor.typed.DispatcherSelector;
+import io.millrace.partition.raft.routing.ReplicaId;
 
 import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.metrics.LedPartitions;
@@ -44,8 +46,15 @@ public record ReplicaContext(
     /** The configuration path of the dispatcher for blocking log I/O. */
     public static final String LOG_DISPATCHER = "millrace.log-dispatcher";
 
+    /** The configuration path of the dispatcher for the metadata replica's actors and log I/O. */
+    public static final String METADATA_DISPATCHER = "millrace.metadata-dispatcher";
+
     /** The configuration path of the dispatcher that builds snapshots for prefix truncation, which can take minutes. */
     static final String SNAPSHOT_DISPATCHER = "millrace.snapshot-dispatcher";
+
+    static DispatcherSelector logDispatcher(ReplicaId id) {
+        return DispatcherSelector.fromConfig(id.isMetadata() ? METADATA_DISPATCHER : LOG_DISPATCHER);
+    }
 
     public ReplicaContext withLog(LogSettings settings) {
         return new ReplicaContext(
