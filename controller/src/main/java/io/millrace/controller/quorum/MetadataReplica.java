@@ -2,6 +2,7 @@ package io.millrace.controller.quorum;
 import java.util.HashMap;
 import java.util.Map;
 import io.millrace.partition.raft.message.ReadOutcome;
+import akka.actor.typed.DispatcherSelector;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -196,7 +197,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         this.proposalsMax = proposalsMax;
         this.logBytesMax = logBytesMax;
         ActorRef<RaftEvent> owner = context.messageAdapter(RaftEvent.class, FromRaft::new);
-        this.raft = context.spawn(raft.apply(owner), "raft");
+        this.raft = context.spawn(raft.apply(owner), "raft", DispatcherSelector.sameAsParent());
         context.watch(this.raft);
         this.leadershipTransfer = new LeadershipTransfer(context, 0, this.raft, peers::isReachable);
         this.statusRequests =

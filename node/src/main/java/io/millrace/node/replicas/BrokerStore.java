@@ -29,7 +29,7 @@ final class BrokerStore implements ObjectStore {
         this.configured = configured;
     }
 
-    /** Checks the store, and creates its root if it is a directory. */
+    /** Checks the store, and creates its root and marker file if it is a directory. */
     void initialize() throws IOException {
         ObjectStores.check(Objects.requireNonNull(configured), StoreCheck.DIRECTORY);
     }
@@ -66,6 +66,13 @@ final class BrokerStore implements ObjectStore {
         byte[] bytes = send(store -> store.get(key, position, lengthMax));
         downloadedBytes.add(bytes.length);
         return bytes;
+    }
+
+    @Override
+    public List<byte[]> getRanges(String key, long position, List<Integer> lengths) throws IOException {
+        List<byte[]> ranges = send(store -> store.getRanges(key, position, lengths));
+        ranges.forEach(bytes -> downloadedBytes.add(bytes.length));
+        return ranges;
     }
 
     @Override
