@@ -84,6 +84,11 @@ class DataFixtureTest {
                         transaction.send(record("orders", "eu", "new")).join());
             }
             assertThat(read(client, "routed", 3)).containsExactly("0:a", "1:c", "2:new");
+            if (level < FeatureRange.SCHEMAS) {
+                assertThat(client.schemas().list("", true)).isEmpty();
+                assertThatThrownBy(() -> client.schemas().alterSettings("", Map.of("mode", "IMPORT"), List.of(), false))
+                        .hasMessageContaining("features upgrade");
+            }
             checkTiering(client, level);
         }
     }

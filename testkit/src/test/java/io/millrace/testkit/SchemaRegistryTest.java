@@ -45,16 +45,16 @@ class SchemaRegistryTest {
                 int broker = i;
                 assertThatThrownBy(() -> text(broker, 1)).hasMessageContaining("NOT_FOUND");
             }
-            assertThatThrownBy(() -> client.admin().describeTopic(TopicName.SCHEMAS)).hasMessageContaining("not exist");
+            assertThatThrownBy(() -> client.admin().describeTopic(TopicName.SCHEMAS)).hasMessageContaining("no topic");
 
             registersConcurrently();
             checksCompatibility();
 
-            var last = stub(0).registerSchema(avro("last", "'string'"));
+            var last = stub(0).registerSchema(avro("last", "'boolean'"));
             int leader = client.admin().describeTopic(TopicName.SCHEMAS).partitions().get(0).leader().orElseThrow();
             cluster.stopBroker(leader);
             int survivor = leader % 3;
-            assertThat(text(survivor, last.getId())).contains("string");
+            assertThat(text(survivor, last.getId())).contains("boolean");
             assertThat(stub(survivor).registerSchema(avro("next", "'bytes'")).getId()).isEqualTo(last.getId() + 1);
         } finally {
             channels.forEach(ManagedChannel::shutdownNow);

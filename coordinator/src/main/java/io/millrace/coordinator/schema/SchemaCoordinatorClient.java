@@ -42,6 +42,7 @@ public final class SchemaCoordinatorClient implements SchemaSource {
     private static final long RESOLVED_BYTES_MAX = 64 << 20;
 
     private final CoordinatorClient<SchemaCommand, SchemaReply> coordinator;
+    private final Supplier<ClusterMetadata> metadata;
     private final LongFunction<CompletionStage<ClusterMetadata>> latestMetadata;
     private final PartitionGateway gateway;
     private @Nullable CompletableFuture<TopicMetadata> creation;
@@ -50,6 +51,7 @@ public final class SchemaCoordinatorClient implements SchemaSource {
     public SchemaCoordinatorClient(Supplier<ClusterMetadata> metadata, LongFunction<CompletionStage<ClusterMetadata>> latestMetadata,
             PartitionGateway gateway, ControllerClient controller) {
         this.coordinator = new CoordinatorClient<>(TopicName.SCHEMAS, SchemaReply.parser(), metadata, gateway, controller);
+        this.metadata = metadata;
         this.latestMetadata = latestMetadata;
         this.gateway = gateway;
     }
@@ -132,18 +134,23 @@ public final class SchemaCoordinatorClient implements SchemaSource {
 
     /** The local metadata may lag, so only a linearizable read proves that the registry is empty. */
     private CompletionStage<Optional<TopicMetadata>> findTopic(boolean create, long deadlineMillis) {
-        Optional<TopicMetadata> known = coordinator.topic();
+        Optional<TopicMetadata> known = topicIn(metadata.get());
         if (known.isPresent()) {
             return CompletableFuture.completedFuture(known);
         }
         return latestMetadata.apply(deadlineMillis - nowMillis()).thenCompose(latest -> {
             if (!create) {
-                return CompletableFuture.completedFuture(latest.topic(TopicName.SCHEMAS));
+                return CompletableFuture.completedFuture(topicIn(latest));
             } else if (latest.featureLevel() < FeatureRange.SCHEMAS) {
                 throw SchemaErrorCode.NOT_PERMITTED.exception(UPGRADE_NEEDED);
             }
             return createTopic().thenApply(Optional::of);
         });
+    }
+
+    /** At an earlier feature level, a topic with this name can only be a user's. */
+    private static Optional<TopicMetadata> topicIn(ClusterMetadata cluster) {
+        return cluster.topic(TopicName.SCHEMAS).filter(topic -> cluster.featureLevel() >= FeatureRange.SCHEMAS);
     }
 
     /** Concurrent callers share one request, which also succeeds if another broker creates the topic first. */
