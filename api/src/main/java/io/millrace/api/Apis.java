@@ -1,8 +1,4 @@
 package io.millrace.api;
-import io.millrace.api.produce.SchemaValidator;
-import io.millrace.coordinator.schema.SchemaResolver;
-import io.millrace.coordinator.schema.SchemaCoordinatorClient;
-import io.millrace.api.schema.SchemaApi;
 
 import io.millrace.api.admin.AdminApi;
 import io.millrace.api.admin.ClusterAdminApi;
@@ -29,12 +25,14 @@ import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.metrics.StatusExchange;
 import io.millrace.api.produce.ProduceApi;
 import io.millrace.api.produce.ProduceValidator;
+import io.millrace.api.produce.SchemaValidator;
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.ExceptionMapper;
 import io.millrace.api.request.RequestTimeouts;
 import io.millrace.api.route.RouteApi;
 import io.millrace.api.scheduler.ScheduleValidator;
 import io.millrace.api.scheduler.SchedulerApi;
+import io.millrace.api.schema.SchemaApi;
 import io.millrace.api.security.SecurityApi;
 import io.millrace.api.share.QueueApis;
 import io.millrace.api.share.ShareBackend;
@@ -44,6 +42,8 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.route.RouteCoordinatorClient;
 import io.millrace.coordinator.scheduler.SchedulerClient;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transfer.PartitionReader;
@@ -244,7 +244,7 @@ public record Apis(
         SecurityApi security = new SecurityApi(
                 access,
                 () -> backend.topics().metadata().security(),
-() -> backend.topics().metadata().featureLevel(),
+                () -> backend.topics().metadata().featureLevel(),
                 backend.controllerClient(),
                 timeouts,
                 settings.security(),
@@ -278,7 +278,10 @@ public record Apis(
                         backend.quotas(),
                         backend.topics(),
                         new ScheduleValidator(
-                                backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax(), schemaValidator),
+                                backend.topics(),
+                                () -> live.get().messageBytesMax(),
+                                settings.requestBytesMax(),
+                                schemaValidator),
                         backend.schedulers(),
                         timeouts),
                 groups,

@@ -1,5 +1,4 @@
 package io.millrace.broker;
-import java.util.Optional;
 
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
@@ -41,6 +40,7 @@ import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.FrequentCheck;
 import io.millrace.partition.replica.remote.TieringCheck;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,7 +1,4 @@
 package io.millrace.broker;
-import io.millrace.coordinator.schema.SchemaResolver;
-import io.millrace.coordinator.schema.SchemaCoordinator;
-import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
@@ -25,6 +22,9 @@ import io.millrace.coordinator.scheduler.SchedulerCoordinator;
 import io.millrace.coordinator.scheduler.SchedulerEffects;
 import io.millrace.coordinator.scheduler.state.SchedulerClock;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.coordinator.schema.SchemaCoordinator;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.DeadLetterTopics;
 import io.millrace.coordinator.share.ShareCoordinator;
 import io.millrace.coordinator.share.state.ShareLimits;
@@ -54,7 +54,8 @@ final class CoordinatorWiring {
     private static final int GROUP_MEMBERS_MAX = 1_000;
     private static final long GROUP_BYTES_MAX =
             Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
-    private static final long SCHEMA_BYTES_MAX = Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
+    private static final long SCHEMA_BYTES_MAX =
+            Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
 
     final GroupCoordinatorClient groups;
     final TransactionCoordinatorClient transactions;
@@ -101,11 +102,17 @@ final class CoordinatorWiring {
                 Math.toIntExact(settings.transactions().maxTimeout().toMillis()));
         this.schedulers = new SchedulerClient(metadata, node.gateway, node.controllerClient, payloads);
 
-        this.schemas = new SchemaCoordinatorClient(metadata, node.metadataReader::read, node.gateway, node.controllerClient);
+        this.schemas =
+                new SchemaCoordinatorClient(metadata, node.metadataReader::read, node.gateway, node.controllerClient);
         this.schemaResolver = new SchemaResolver(schemas);
         this.routes = newRouteCoordinator();
         List<CoordinatorType<?, ?, ?>> types = List.of(
-                newGroupCoordinator(), newTransactionCoordinator(), newShareCoordinator(), newScheduler(), routes, newSchemaCoordinator());
+                newGroupCoordinator(),
+                newTransactionCoordinator(),
+                newShareCoordinator(),
+                newScheduler(),
+                routes,
+                newSchemaCoordinator());
         this.manager = context.spawn(
                 CoordinatorManager.create(node.leaderDirectory, types, runtimeSettings()), "coordinators");
         startOrphanCheck(context);
@@ -202,8 +209,9 @@ final class CoordinatorWiring {
     private RouteCoordinator newRouteCoordinator() {
         DeadLetterTopics deadLetters = new DeadLetterTopics(metadata, node.controllerClient);
         RouteCoordinator coordinator = new RouteCoordinator();
-        coordinator.connect(new RouteWorker(
-                reader, schemaResolver, producer, deadLetters, access, error -> error.describe().message()));
+        coordinator.connect(
+                new RouteWorker(reader, schemaResolver, producer, deadLetters, access, error -> error.describe()
+                        .message()));
         resources.metrics.registerRoutes(coordinator);
         return coordinator;
     }

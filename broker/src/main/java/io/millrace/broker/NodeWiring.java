@@ -1,5 +1,4 @@
 package io.millrace.broker;
-import io.millrace.node.cluster.controller.MetadataReader;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -23,6 +22,7 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.LoadReporter;
+import io.millrace.node.cluster.controller.MetadataReader;
 import io.millrace.node.cluster.controller.ProducerIdManager;
 import io.millrace.node.cluster.membership.ControllerProxy;
 import io.millrace.node.cluster.membership.MembershipManager;

@@ -1,5 +1,4 @@
 package io.millrace.broker;
-import java.util.HashMap;
 
 import static io.millrace.protocol.security.Operation.ALL;
 import static io.millrace.protocol.security.Operation.ALTER_CONFIGS;
@@ -30,6 +29,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -408,7 +408,8 @@ class AuthorizationTest {
         grant(own);
         assertThat(alice.send("RegisterSchema", referring)).contains(DENIED, "base");
         assertThat(alice.send("GetSchema", "{'id':2}")).contains(DENIED, "base");
-        assertThat(alice.send("RegisterSchema", fill("{'subject':'$G','id':9}"))).contains(DENIED, "CLUSTER");
+        assertThat(alice.send("RegisterSchema", fill("{'subject':'$G','id':9}")))
+                .contains(DENIED, "CLUSTER");
         grant(allow(ALL, Resource.subject("*")));
         assertThat(alice.send("AlterSchemaConfig", "{}")).contains(DENIED, "CLUSTER");
     }

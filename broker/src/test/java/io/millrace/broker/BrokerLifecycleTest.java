@@ -1,14 +1,11 @@
 package io.millrace.broker;
-import io.millrace.protocol.v1.AlterBrokerConfigRequest;
-import io.millrace.partition.raft.runtime.ReplicaContext;
-import akka.actor.typed.DispatcherSelector;
-import java.util.concurrent.Semaphore;
-import akka.actor.typed.ActorSystem;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import com.google.protobuf.ByteString;
@@ -21,7 +18,9 @@ import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.KnownMembers;
+import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
@@ -40,6 +39,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -56,15 +56,19 @@ class BrokerLifecycleTest {
     void metadataChangesCommitWhileAllLogThreadsAreBusy() throws Exception {
         try (TestBroker broker = TestBroker.start(directory, Map.of())) {
             ActorSystem<?> system = broker.broker().system();
-            int threads = system.settings().config().getInt(ReplicaContext.LOG_DISPATCHER + ".fork-join-executor.parallelism-max");
+            int threads = system.settings()
+                    .config()
+                    .getInt(ReplicaContext.LOG_DISPATCHER + ".fork-join-executor.parallelism-max");
             Semaphore busy = new Semaphore(0);
             Semaphore done = new Semaphore(0);
             try {
                 for (int i = 0; i < threads; i++) {
-                    system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER)).execute(() -> {
-                        busy.release();
-                        done.acquireUninterruptibly();
-                    });
+                    system.dispatchers()
+                            .lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER))
+                            .execute(() -> {
+                                busy.release();
+                                done.acquireUninterruptibly();
+                            });
                     busy.acquire();
                 }
                 var admin = AdminServiceGrpc.newBlockingStub(broker.channel()).withDeadlineAfter(20, TimeUnit.SECONDS);

@@ -1,9 +1,4 @@
 package io.millrace.broker;
-import io.millrace.protocol.v1.SchemaServiceGrpc;
-import java.util.Collections;
-import io.millrace.protocol.v1.SchemaDefinition;
-import io.millrace.protocol.v1.RegisterSchemaRequest;
-import java.nio.charset.StandardCharsets;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,13 +14,18 @@ import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.Http;
 import io.millrace.protocol.v1.HttpBinding;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.ScheduleMessagesRequest;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -145,29 +145,45 @@ class ManagementTest extends SingleBrokerTestBase {
         int id = SchemaServiceGrpc.newBlockingStub(broker.channel())
                 .registerSchema(RegisterSchemaRequest.newBuilder()
                         .setSubject("a/b")
-                        .setSchema(SchemaDefinition.newBuilder().setType(SchemaDefinition.Type.JSON).setText("{}"))
+                        .setSchema(SchemaDefinition.newBuilder()
+                                .setType(SchemaDefinition.Type.JSON)
+                                .setText("{}"))
                         .build())
                 .getId();
         for (String action : List.of("get-subject-version", "list-subject-versions", "get-schema-config")) {
-            assertThat(postAction(action, "{\"subject\": \"a/b\"}").statusCode()).as(action).isEqualTo(200);
+            assertThat(postAction(action, "{\"subject\": \"a/b\"}").statusCode())
+                    .as(action)
+                    .isEqualTo(200);
         }
-        assertThat(postAction("get-schema", "{\"id\": " + id + "}").statusCode()).isEqualTo(200);
+        assertThat(postAction("get-schema", "{\"id\": " + id + "}").statusCode())
+                .isEqualTo(200);
 
         List<String> texts = List.of("9007199254740993", "{", '"' + "x".repeat(50_000) + '"');
-        JsonNode results = json(postAction("decode-payloads", payloads(id, texts))).path("results");
+        JsonNode results =
+                json(postAction("decode-payloads", payloads(id, texts))).path("results");
 
         assertThat(results.at("/0/json").textValue()).isEqualTo(texts.get(0));
         assertThat(results.at("/1/problem").textValue()).isNotEmpty();
         assertThat(results.at("/2/json").textValue()).hasSize((128 << 10) / 3);
         assertThat(results.findValuesAsText("truncated")).containsExactly("false", "false", "true");
-        assertThat(postAction("decode-payloads", payloads(Integer.MAX_VALUE, texts)).statusCode()).isEqualTo(404);
+        assertThat(postAction("decode-payloads", payloads(Integer.MAX_VALUE, texts))
+                        .statusCode())
+                .isEqualTo(404);
         for (String invalid : List.of("{}", "{\"payloads\": [null]}", payloads(id, Collections.nCopies(51, "1")))) {
-            assertThat(post("/api/v1/actions/decode-payloads", invalid, "Content-Type", "application/json").statusCode()).isEqualTo(400);
+            assertThat(post("/api/v1/actions/decode-payloads", invalid, "Content-Type", "application/json")
+                            .statusCode())
+                    .isEqualTo(400);
         }
     }
 
     private static String payloads(int id, List<String> texts) throws Exception {
-        return JSON.writeValueAsString(Map.of("schemaId", id, "payloads", texts.stream().map(text -> text.getBytes(StandardCharsets.UTF_8)).toList()));
+        return JSON.writeValueAsString(Map.of(
+                "schemaId",
+                id,
+                "payloads",
+                texts.stream()
+                        .map(text -> text.getBytes(StandardCharsets.UTF_8))
+                        .toList()));
     }
 
     @Test

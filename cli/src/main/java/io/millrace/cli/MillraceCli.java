@@ -1,5 +1,4 @@
 package io.millrace.cli;
-import io.millrace.cli.schema.SchemaCommands;
 
 import io.millrace.cli.admin.BrokerCommands;
 import io.millrace.cli.admin.ClusterCommand;
@@ -21,6 +20,7 @@ import io.millrace.cli.records.DeadLetterCommands;
 import io.millrace.cli.records.MessageCommands;
 import io.millrace.cli.records.ProduceCommand;
 import io.millrace.cli.records.ScheduledCommands;
+import io.millrace.cli.schema.SchemaCommands;
 import io.millrace.cli.security.AclCommands;
 import io.millrace.cli.security.QuotaCommands;
 import io.millrace.cli.security.SecurityCommands;

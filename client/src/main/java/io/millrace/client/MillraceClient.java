@@ -1,6 +1,4 @@
 package io.millrace.client;
-import io.millrace.client.internal.admin.DefaultSchemaAdmin;
-import io.millrace.client.admin.SchemaAdmin;
 
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
@@ -8,6 +6,7 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.RouteAdmin;
+import io.millrace.client.admin.SchemaAdmin;
 import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
@@ -25,6 +24,7 @@ import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
 import io.millrace.client.internal.admin.DefaultBackupAdmin;
 import io.millrace.client.internal.admin.DefaultRouteAdmin;
+import io.millrace.client.internal.admin.DefaultSchemaAdmin;
 import io.millrace.client.internal.admin.DefaultSecurityAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionImporter;

@@ -1,7 +1,8 @@
 package io.millrace.samples;
-import java.util.List;
-import io.millrace.client.admin.SchemaSource;
+
 import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.SchemaSource;
+import java.util.List;
 
 /** Registers an Avro schema, and checks two changes before it adds a version. */
 public final class SchemaSample {

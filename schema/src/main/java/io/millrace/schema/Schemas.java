@@ -1,10 +1,11 @@
 package io.millrace.schema;
-import io.millrace.schema.json.JsonSchemaDocument;
-import io.millrace.schema.avro.AvroSchema;
-import io.millrace.schema.protobuf.ProtobufSchema;
+
 import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.schema.avro.AvroSchema;
 import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
+import io.millrace.schema.json.JsonSchemaDocument;
+import io.millrace.schema.protobuf.ProtobufSchema;
 
 /** The parser for all schema languages. */
 public final class Schemas {

@@ -25,6 +25,10 @@ public final class WireFormat {
     }
 
     public static byte[] frame(int schemaId, byte[] payload) {
-        return ByteBuffer.allocate(HEADER_BYTES + payload.length).put((byte) 0).putInt(schemaId).put(payload).array();
+        return ByteBuffer.allocate(HEADER_BYTES + payload.length)
+                .put((byte) 0)
+                .putInt(schemaId)
+                .put(payload)
+                .array();
     }
 }

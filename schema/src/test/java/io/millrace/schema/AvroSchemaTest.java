@@ -1,31 +1,33 @@
 package io.millrace.schema;
-import java.util.Random;
-import java.io.IOException;
-import java.util.List;
-import org.junit.jupiter.params.provider.CsvSource;
-import io.millrace.protocol.v1.SchemaDefinition;
-import java.util.HexFormat;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.apache.avro.SchemaCompatibility;
-import io.millrace.schema.format.ParsedSchema;
-import java.util.stream.Stream;
 
 import static io.millrace.schema.SchemaFixtures.json;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static io.millrace.schema.SchemaFixtures.pick;
 import static io.millrace.schema.SchemaFixtures.problems;
 import static io.millrace.schema.SchemaFixtures.repeat;
-import static io.millrace.schema.SchemaFixtures.pick;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
+import java.io.IOException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
 import org.apache.avro.Schema;
+import org.apache.avro.SchemaCompatibility;
 import org.apache.avro.generic.GenericDatumReader;
 import org.apache.avro.io.DecoderFactory;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class AvroSchemaTest {
-    static final String ORDER = """
+    static final String ORDER =
+            """
             {'type':'record','name':'Order','namespace':'shop','doc':'An order','z':1,'a':2,'fields':[
               {'name':'id','type':'long'},
               {'name':'note','type':{'type':'string','java-class':'no.such.Class'},'default':'é\\n'},
@@ -41,20 +43,27 @@ class AvroSchemaTest {
     @Test
     void valuesRoundTripAndApacheAvroReadsThem() throws IOException {
         ParsedSchema schema = avro(ORDER);
-        byte[] payload = schema.fromJson(json("{'id':-9223372036854775808,'price':-1.5,'tags':{'k':[1,0.1,true]}}"), "");
+        byte[] payload =
+                schema.fromJson(json("{'id':-9223372036854775808,'price':-1.5,'tags':{'k':[1,0.1,true]}}"), "");
 
         String printed = schema.toJson(Bytes.wrap(payload), Budget.forPayload(0));
 
-        assertThat(printed).isEqualTo(json("{'id':-9223372036854775808,'note':'é\\n','price':-1.50,'raw':'/w==',"
-                + "'state':'B','tags':{'k':[1,0.1,true]},'rate':'NaN','next':null}"));
+        assertThat(printed)
+                .isEqualTo(json("{'id':-9223372036854775808,'note':'é\\n','price':-1.50,'raw':'/w==',"
+                        + "'state':'B','tags':{'k':[1,0.1,true]},'rate':'NaN','next':null}"));
         assertThat(schema.fromJson(printed, "")).isEqualTo(payload);
-        Object read = new GenericDatumReader<>(apache(ORDER.replace("java-class", "x"))).read(null, DecoderFactory.get().binaryDecoder(payload, null));
+        Object read = new GenericDatumReader<>(apache(ORDER.replace("java-class", "x")))
+                .read(null, DecoderFactory.get().binaryDecoder(payload, null));
         assertThat(read.toString()).contains("-9223372036854775808", "[-1, -1, -1, 106]", "[1, 0.1, true]", "NaN");
         assertThat(avro("'bytes'").fromJson(json("'AQI='"), "")).containsExactly(1, 2);
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
             {'price':1}                           | field id: it is missing
             {'id':1,'price':1.001}                | field price: expected a number with precision 6
             {'id':1,'price':1e999999999}          | exponent
@@ -66,7 +75,11 @@ class AvroSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
             'int'                           | 0000               | bytes after
             'int'                           | ffffffff1f         | out of range
             'boolean'                       | 02                 | 0 or 1
@@ -80,22 +93,28 @@ class AvroSchemaTest {
             """)
     void malformedPayloadsAreRejected(String schema, String hex, String error) {
         assertThatThrownBy(() -> avro(schema).validate(Bytes.wrap(HexFormat.of().parseHex(hex)), Budget.forPayload(0)))
-                .isInstanceOf(SchemaException.class).hasMessageContaining(error);
+                .isInstanceOf(SchemaException.class)
+                .hasMessageContaining(error);
     }
 
     @Test
     void canonicalTextIsThatOfApacheAvroAndKeepsReferences() {
         assertThat(avro(ORDER).canonicalText(false)).isEqualTo(apache(ORDER).toString());
-        assertThat(avro(ORDER).canonicalText(true)).isEqualTo(avro(ORDER.replace("'z':1,'a':2", "'a':2,'z':1")).canonicalText(true));
-        assertThat(avro("[ 'null', 'shop.Order' ]", ORDER, ORDER).canonicalText(true)).isEqualTo(json("['null','shop.Order']"));
+        assertThat(avro(ORDER).canonicalText(true))
+                .isEqualTo(avro(ORDER.replace("'z':1,'a':2", "'a':2,'z':1")).canonicalText(true));
+        assertThat(avro("[ 'null', 'shop.Order' ]", ORDER, ORDER).canonicalText(true))
+                .isEqualTo(json("['null','shop.Order']"));
     }
 
     @Test
     void invalidSchemasAreRejected() {
         assertThatThrownBy(() -> avro("['shop.Order']")).hasMessageContaining("shop.Order is undefined");
-        assertThatThrownBy(() -> avro("[{'type':'map','values':'shop.Order'}," + ORDER + "]")).hasMessageContaining("define it first");
-        assertThatThrownBy(() -> avro(ORDER.replace("'default':'B'", "'default':1"))).hasMessageContaining("default of field state");
-        assertThatThrownBy(() -> avro("{'type':'record','name':'R','fields':[{'name':'r','type':'R','default':{}}]}")).hasMessageContaining("nesting");
+        assertThatThrownBy(() -> avro("[{'type':'map','values':'shop.Order'}," + ORDER + "]"))
+                .hasMessageContaining("define it first");
+        assertThatThrownBy(() -> avro(ORDER.replace("'default':'B'", "'default':1")))
+                .hasMessageContaining("default of field state");
+        assertThatThrownBy(() -> avro("{'type':'record','name':'R','fields':[{'name':'r','type':'R','default':{}}]}"))
+                .hasMessageContaining("nesting");
         assertThatThrownBy(() -> avro("[".repeat(100_000))).hasMessageContaining("nesting");
         assertThatThrownBy(() -> avro(" ".repeat(Schemas.TEXT_BYTES_MAX + 1))).hasMessageContaining("the limit is");
     }
@@ -103,7 +122,11 @@ class AvroSchemaTest {
     @Test
     void aLongChainWithExponentiallyManyPathsIsComparedOnce() {
         String types = "[{'type':'record','name':'R0','fields':[{'name':'x','type':'int'}]},"
-                + repeat(4000, "{'type':'record','name':'RTHIS','fields':[{'name':'a','type':'RPREVIOUS'}," + "{'name':'b','type':'RPREVIOUS'}]}") + "]";
+                + repeat(
+                        4000,
+                        "{'type':'record','name':'RTHIS','fields':[{'name':'a','type':'RPREVIOUS'},"
+                                + "{'name':'b','type':'RPREVIOUS'}]}")
+                + "]";
 
         assertThat(problems(avro("'R4000'", types), avro("'R4000'", types.replace("'int'", "'long'"))))
                 .isEqualTo("R0.x: TYPE_MISMATCH: long cannot be read as int");
@@ -112,12 +135,16 @@ class AvroSchemaTest {
     @Test
     void compatibilityAgreesWithApacheAvro() {
         var random = new Random(1);
-        List<String> texts = Stream.generate(() -> randomType(random, 2)).distinct().limit(120).toList();
+        List<String> texts = Stream.generate(() -> randomType(random, 2))
+                .distinct()
+                .limit(120)
+                .toList();
         List<ParsedSchema> ours = texts.stream().map(AvroSchemaTest::avro).toList();
         List<Schema> theirs = texts.stream().map(AvroSchemaTest::apache).toList();
         for (int reader = 0; reader < texts.size(); reader++) {
             for (int writer = 0; writer < texts.size(); writer++) {
-                var expected = SchemaCompatibility.checkReaderWriterCompatibility(theirs.get(reader), theirs.get(writer));
+                var expected =
+                        SchemaCompatibility.checkReaderWriterCompatibility(theirs.get(reader), theirs.get(writer));
                 assertThat(problems(ours.get(reader), ours.get(writer)).isEmpty())
                         .as("%s reads %s", texts.get(reader), texts.get(writer))
                         .isEqualTo(expected.getResult().getIncompatibilities().isEmpty());
@@ -126,17 +153,35 @@ class AvroSchemaTest {
     }
 
     private static String randomType(Random random, int depth) {
-        String type = switch (random.nextInt(depth == 0 ? 2 : 6)) {
-            case 0 -> pick(random, "'int'", "'long'", "'double'", "'string'", "'bytes'");
-            case 1 -> "{'name':'E'," + pick(random, "'type':'fixed','size':1}", "'type':'fixed','size':2}", "'type':'enum','symbols':['A']}", "'type':'enum','symbols':['A','B']}", "'type':'enum','symbols':['B'],'default':'B'}");
-            case 2 -> pick(random, "{'type':'array','items':", "{'type':'map','values':") + randomType(random, depth - 1) + "}";
-            default -> {
-                String name = pick(random, "R", "R", "S") + depth;
-                yield "{'type':'record','name':'%s','aliases':['R%d'],'fields':[{'name':%s,'type':%s}%s]}".formatted(name, depth,
-                        pick(random, "'a'", "'a'", "'b','aliases':['a']"), randomType(random, depth - 1),
-                        pick(random, "", ",{'name':'c','type':['null','" + name + "'],'default':null}"));
-            }
-        };
+        String type =
+                switch (random.nextInt(depth == 0 ? 2 : 6)) {
+                    case 0 -> pick(random, "'int'", "'long'", "'double'", "'string'", "'bytes'");
+                    case 1 ->
+                        "{'name':'E',"
+                                + pick(
+                                        random,
+                                        "'type':'fixed','size':1}",
+                                        "'type':'fixed','size':2}",
+                                        "'type':'enum','symbols':['A']}",
+                                        "'type':'enum','symbols':['A','B']}",
+                                        "'type':'enum','symbols':['B'],'default':'B'}");
+                    case 2 ->
+                        pick(random, "{'type':'array','items':", "{'type':'map','values':")
+                                + randomType(random, depth - 1) + "}";
+                    default -> {
+                        String name = pick(random, "R", "R", "S") + depth;
+                        yield "{'type':'record','name':'%s','aliases':['R%d'],'fields':[{'name':%s,'type':%s}%s]}"
+                                .formatted(
+                                        name,
+                                        depth,
+                                        pick(random, "'a'", "'a'", "'b','aliases':['a']"),
+                                        randomType(random, depth - 1),
+                                        pick(
+                                                random,
+                                                "",
+                                                ",{'name':'c','type':['null','" + name + "'],'default':null}"));
+                    }
+                };
         return random.nextInt(3) == 0 ? "['null'," + type + "]" : type;
     }
 

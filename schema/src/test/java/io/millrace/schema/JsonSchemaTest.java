@@ -1,35 +1,36 @@
 package io.millrace.schema;
-import org.junit.jupiter.api.Test;
-import com.networknt.schema.JsonSchemaFactory;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
-import com.networknt.schema.JsonSchema;
-import java.util.stream.Stream;
-import java.util.Random;
-import java.util.regex.Matcher;
-import io.millrace.schema.format.ParsedSchema;
-import java.util.LinkedHashMap;
-import java.util.List;
-import com.networknt.schema.SchemaValidatorsConfig;
-import org.junit.jupiter.params.provider.ValueSource;
-import java.util.BitSet;
-import io.millrace.protocol.v1.SchemaDefinition;
-import io.millrace.schema.format.JsonTrees;
-import org.junit.jupiter.params.provider.CsvSource;
-import java.util.StringJoiner;
-import java.util.Map;
 
 import static io.millrace.schema.SchemaFixtures.json;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static io.millrace.schema.SchemaFixtures.pick;
 import static io.millrace.schema.SchemaFixtures.problems;
 import static io.millrace.schema.SchemaFixtures.repeat;
-import static io.millrace.schema.SchemaFixtures.pick;
-import io.millrace.protocol.Bytes;
-import io.millrace.schema.format.Budget;
-import io.millrace.schema.format.SchemaException;
-import com.networknt.schema.SpecVersion.VersionFlag;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import com.networknt.schema.JsonSchema;
+import com.networknt.schema.JsonSchemaFactory;
+import com.networknt.schema.SchemaValidatorsConfig;
+import com.networknt.schema.SpecVersion.VersionFlag;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.JsonTrees;
+import io.millrace.schema.format.ParsedSchema;
+import io.millrace.schema.format.SchemaException;
+import java.util.BitSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.StringJoiner;
+import java.util.regex.Matcher;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class JsonSchemaTest {
     private static final String LATEST = "'$schema':'https://json-schema.org/draft/2020-12/schema',";
@@ -37,15 +38,24 @@ class JsonSchemaTest {
     @ParameterizedTest
     @EnumSource(VersionFlag.class)
     void everyDraftChecksSchemasAndPayloads(VersionFlag draft) {
-        String text = "{'$schema':'" + draft.getId() + "','additionalProperties':true,'properties':{'a':{'items':{'type':'string'}}}}";
+        String text = "{'$schema':'" + draft.getId()
+                + "','additionalProperties':true,'properties':{'a':{'items':{'type':'string'}}}}";
 
         validate(schema(text), "{'a':['x'],'b':1}");
-        assertThatThrownBy(() -> validate(schema(text), "{'a':[1]}")).hasMessage("$.a[0]: integer found, string expected");
+        assertThatThrownBy(() -> validate(schema(text), "{'a':[1]}"))
+                .hasMessage("$.a[0]: integer found, string expected");
         assertThatThrownBy(() -> schema(text.replace("string", "text"))).hasMessageContaining("$.properties.a.items");
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"http://127.0.0.1:1/a", "file:///dev/zero", "classpath:jsv-messages.properties", "a.json", "http://json-schema.org/draft/../jsv-messages.properties"})
+    @ValueSource(
+            strings = {
+                "http://127.0.0.1:1/a",
+                "file:///dev/zero",
+                "classpath:jsv-messages.properties",
+                "a.json",
+                "http://json-schema.org/draft/../jsv-messages.properties"
+            })
     void nothingIsOpened(String address) {
         assertThatThrownBy(() -> schema("{'$ref':'" + address + "'}")).hasMessageContaining("add a reference");
         assertThatThrownBy(() -> schema("{'$schema':'" + address + "'}")).hasMessageContaining("is unknown");
@@ -67,7 +77,11 @@ class JsonSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
             'pattern':'(?=a)'                | 1                | 'a'              | use RE2 syntax
             'pattern':'((a{999}){999}){999}' | 1                | 'a'              | repetition
             'pattern':'^\\\\u00e9\\\\u002e$' | 'é.'             | 'éa'             | does not match
@@ -84,26 +98,35 @@ class JsonSchemaTest {
         ParsedSchema schema = schema("{" + LATEST + keywords + "}");
 
         validate(schema, valid);
-        assertThatThrownBy(() -> validate(schema, invalid)).isInstanceOf(SchemaException.class).hasMessageContaining(error);
+        assertThatThrownBy(() -> validate(schema, invalid))
+                .isInstanceOf(SchemaException.class)
+                .hasMessageContaining(error);
     }
 
     @ParameterizedTest
     @ValueSource(ints = {50, 3000})
     void exponentialReferencesAreBounded(int levels) {
         String text = "{'$ref':'#/$defs/d" + levels + "','$defs':{'d0':{'type':'integer'},"
-                + repeat(levels, "'dTHIS':{'allOf':[{'$ref':'#/$defs/dPREVIOUS'},{'$ref':'#/$defs/dPREVIOUS'}]}") + "}}";
+                + repeat(levels, "'dTHIS':{'allOf':[{'$ref':'#/$defs/dPREVIOUS'},{'$ref':'#/$defs/dPREVIOUS'}]}")
+                + "}}";
         ParsedSchema schema = schema(text);
 
         assertThatThrownBy(() -> validate(schema, "1")).hasMessageContaining(" too ");
-        assertThat(schema.problemsReading(schema("{'type':'integer'}"), new Budget(1_000_000)).toString()).contains("cannot be decided");
+        assertThat(schema.problemsReading(schema("{'type':'integer'}"), new Budget(1_000_000))
+                        .toString())
+                .contains("cannot be decided");
     }
 
     @Test
     void largeSchemasAndPayloadsFitTheBudgets() {
-        String text = "{'additionalProperties':false,'properties':{" + repeat(3000, "'pTHIS':{'oneOf':[{'type':'null'},{'type':'integer'}]}") + "}}";
+        String text = "{'additionalProperties':false,'properties':{"
+                + repeat(3000, "'pTHIS':{'oneOf':[{'type':'null'},{'type':'integer'}]}") + "}}";
 
-        assertThat(problems(schema(text.replace("integer", "number")), schema(text))).isEmpty();
-        validate(schema("{'uniqueItems':true,'items':{'oneOf':[{'type':'null'},{'type':'integer'}]}}"), "[" + repeat(50_000, "THIS") + "]");
+        assertThat(problems(schema(text.replace("integer", "number")), schema(text)))
+                .isEmpty();
+        validate(
+                schema("{'uniqueItems':true,'items':{'oneOf':[{'type':'null'},{'type':'integer'}]}}"),
+                "[" + repeat(50_000, "THIS") + "]");
     }
 
     @Test
@@ -111,11 +134,16 @@ class JsonSchemaTest {
         String text = "{'$ref':'#/$defs/d200','$defs':{'d0':{'type':'integer'},"
                 + repeat(200, "'dTHIS':{'properties':{'a':{'$ref':'#/$defs/dPREVIOUS'}}}") + "}}";
 
-        assertThat(problems(schema(text.replace("integer", "number")), schema(text))).contains("nesting");
+        assertThat(problems(schema(text.replace("integer", "number")), schema(text)))
+                .contains("nesting");
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
             'type':'integer'    | 'type':'number'                              | type number
             'type':'string'     | 'oneOf':[{'type':'null'},{'type':'string'}]  | value null
             'enum':['a']        | 'enum':['a','b']                             | value "b"
@@ -128,22 +156,31 @@ class JsonSchemaTest {
             'items':{'$ref':'#'},'maxItems':1 | 'items':{'$ref':'#'},'maxItems':2 | maxItems 1
             """)
     void wideningIsCompatibleAndNarrowingIsExplained(String narrow, String wide, String problem) {
-        assertThat(problems(schema("{" + wide + "}"), schema("{" + narrow + "}"))).isEmpty();
-        assertThat(problems(schema("{" + narrow + "}"), schema("{" + wide + "}"))).contains(problem);
+        assertThat(problems(schema("{" + wide + "}"), schema("{" + narrow + "}")))
+                .isEmpty();
+        assertThat(problems(schema("{" + narrow + "}"), schema("{" + wide + "}")))
+                .contains(problem);
     }
 
     @Test
     void aTaggedUnionCanGetAnotherBranch() {
         String branch = "{'type':'object','required':['kind'],'properties':{'kind':{'const':THIS}}}";
 
-        assertThat(problems(schema("{'oneOf':[" + repeat(31, branch) + "]}"), schema("{'oneOf':[" + repeat(30, branch) + "]}"))).isEmpty();
+        assertThat(problems(
+                        schema("{'oneOf':[" + repeat(31, branch) + "]}"),
+                        schema("{'oneOf':[" + repeat(30, branch) + "]}")))
+                .isEmpty();
     }
 
     /** Each family has schemas that differ in a few choices. The oracle is networknt without our changes. */
     @Test
     void compatibilityIsSoundAndValidationAgreesWithNetworknt() {
         var random = new Random(1);
-        List<JsonNode> values = Stream.generate(() -> randomValue(random, 2)).distinct().limit(120).map(value -> JsonTrees.readValue(json(value))).toList();
+        List<JsonNode> values = Stream.generate(() -> randomValue(random, 2))
+                .distinct()
+                .limit(120)
+                .map(value -> JsonTrees.readValue(json(value)))
+                .toList();
         JsonSchemaFactory oracle = JsonSchemaFactory.getInstance(VersionFlag.V7);
         var lazy = SchemaValidatorsConfig.builder().preloadJsonSchema(false).build();
         int widenings = 0;
@@ -154,19 +191,27 @@ class JsonSchemaTest {
                 String text = generator.document();
                 ParsedSchema schema = schema(text);
                 // In a branch of anyOf, networknt wrongly applies a single type beside a $ref of draft 7.
-JsonSchema expected = oracle.getSchema(json(text.replaceAll("'type':('\\w+')", "'type':[$1]")), lazy);
+                JsonSchema expected = oracle.getSchema(json(text.replaceAll("'type':('\\w+')", "'type':[$1]")), lazy);
                 var bits = new BitSet();
                 for (int i = 0; i < values.size(); i++) {
                     bits.set(i, expected.validate(values.get(i)).isEmpty());
-                    assertThat(accepts(schema, values.get(i))).as("%s on %s", text, values.get(i)).isEqualTo(bits.get(i));
+                    assertThat(accepts(schema, values.get(i)))
+                            .as("%s on %s", text, values.get(i))
+                            .isEqualTo(bits.get(i));
                 }
                 accepted.put(schema, bits);
             }
             for (var reader : accepted.entrySet()) {
                 for (var writer : accepted.entrySet()) {
                     if (problems(reader.getKey(), writer.getKey()).isEmpty()) {
-                        assertThat(writer.getValue().stream().filter(i -> !reader.getValue().get(i)).mapToObj(values::get))
-                                .as("%s reads %s", reader.getKey().canonicalText(false), writer.getKey().canonicalText(false)).isEmpty();
+                        assertThat(writer.getValue().stream()
+                                        .filter(i -> !reader.getValue().get(i))
+                                        .mapToObj(values::get))
+                                .as(
+                                        "%s reads %s",
+                                        reader.getKey().canonicalText(false),
+                                        writer.getKey().canonicalText(false))
+                                .isEmpty();
                         widenings += reader.getValue().equals(writer.getValue()) ? 0 : 1;
                     }
                 }
@@ -176,17 +221,21 @@ JsonSchema expected = oracle.getSchema(json(text.replaceAll("'type':('\\w+')", "
     }
 
     private record Generator(Random shape, Random mutations, boolean latest) {
-        private static final String[] LEAVES = """
+        private static final String[] LEAVES =
+                """
                 'type':'integer' 'type':'number' 'type':'object' 'type':'array' 'type':['string','null'] 'const':N
                 'enum':[N,'a',null] 'minimum':N 'maximum':N.5 'exclusiveMinimum':N 'exclusiveMaximum':N 'multipleOf':2
                 'multipleOf':0.5 'minLength':N 'maxLength':N 'pattern':'a' 'pattern':'b' 'minItems':N 'maxItems':N
                 'uniqueItems':true 'required':['a'] 'required':['b'] 'maxProperties':N 'additionalProperties':false
-                'items':{'$ref':'#'} 'properties':{'a':{'$ref':'#'}} 'dependencies':{'a':['b']} REF REF""".split("\\s+", -1);
-        private static final String[] NESTED = """
+                'items':{'$ref':'#'} 'properties':{'a':{'$ref':'#'}} 'dependencies':{'a':['b']} REF REF"""
+                        .split("\\s+", -1);
+        private static final String[] NESTED =
+                """
                 'allOf':[@,@] 'anyOf':[@,@] 'oneOf':[@,@] 'not':@ 'if':@,'then':@,'else':@ 'items':@ 'contains':@ TUPLE
                 'properties':{'a':@} 'properties':{'a':@,'b':@} 'additionalProperties':@ 'patternProperties':{'a':@}
                 'patternProperties':{'b':@},'additionalProperties':@ 'propertyNames':@
-                'allOf':[{REF}],'unevaluatedProperties':false""".split("\\s+", -1);
+                'allOf':[{REF}],'unevaluatedProperties':false"""
+                        .split("\\s+", -1);
 
         String document() {
             return "{" + (latest ? LATEST : "") + keywords(2).replace("REF", "'$ref':'#/definitions/d'")
@@ -212,10 +261,12 @@ JsonSchema expected = oracle.getSchema(json(text.replaceAll("'type':('\\w+')", "
 
     private static String randomValue(Random random, int depth) {
         if (depth == 0 || random.nextBoolean()) {
-            return pick(random, "null", "true", "-1", "0", "1", "2", "3", "0.5", "1.25", "''", "'a'", "'bb'", "[]", "{}");
+            return pick(
+                    random, "null", "true", "-1", "0", "1", "2", "3", "0.5", "1.25", "''", "'a'", "'bb'", "[]", "{}");
         }
         return pick(random, "[X]", "[X,Y]", "{'a':X}", "{'b':X}", "{'ab':X}", "{'c':X}", "{'a':X,'b':Y}")
-                .replace("X", randomValue(random, depth - 1)).replace("Y", randomValue(random, depth - 1));
+                .replace("X", randomValue(random, depth - 1))
+                .replace("Y", randomValue(random, depth - 1));
     }
 
     private static boolean accepts(ParsedSchema schema, JsonNode value) {

@@ -1,12 +1,12 @@
 package io.millrace.schema;
+
+import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.ParsedSchema;
-import java.util.stream.IntStream;
 import java.util.Random;
 import java.util.stream.Collectors;
-import io.millrace.protocol.v1.ResolvedSchema;
-
-import io.millrace.schema.format.Budget;
+import java.util.stream.IntStream;
 
 /** Builders of schemas from JSON that has single quotes. */
 final class SchemaFixtures {
@@ -18,7 +18,8 @@ final class SchemaFixtures {
 
     /** The dependencies are named 0.json, 1.json and so on. */
     static ParsedSchema parse(SchemaDefinition.Type type, String text, String... dependencies) {
-        var schema = ResolvedSchema.newBuilder().setDefinition(SchemaDefinition.newBuilder().setType(type).setText(json(text)));
+        var schema = ResolvedSchema.newBuilder()
+                .setDefinition(SchemaDefinition.newBuilder().setType(type).setText(json(text)));
         for (int i = 0; i < dependencies.length; i++) {
             schema.addDependenciesBuilder().setName(i + ".json").setText(json(dependencies[i]));
         }
@@ -32,7 +33,8 @@ final class SchemaFixtures {
     /** Joins copies of a template, with their number from 1 for THIS and the previous number for PREVIOUS. */
     static String repeat(int count, String template) {
         return IntStream.range(0, count)
-                .mapToObj(i -> template.replace("THIS", Integer.toString(i + 1)).replace("PREVIOUS", Integer.toString(i)))
+                .mapToObj(
+                        i -> template.replace("THIS", Integer.toString(i + 1)).replace("PREVIOUS", Integer.toString(i)))
                 .collect(Collectors.joining(","));
     }
 

@@ -1,17 +1,18 @@
 package io.millrace.schema;
-import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.millrace.protocol.v1.SchemaDefinition;
-import io.millrace.schema.format.JsonTrees;
-import java.util.Optional;
-import java.nio.charset.StandardCharsets;
-import java.util.function.Supplier;
-import io.millrace.schema.format.ParsedSchema;
-import java.util.List;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
+import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.JsonTrees;
+import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
 
 /** Fuzz targets for Avro and JSON Schema. The only allowed failure is a {@link SchemaException}. */
 class SchemasFuzzTest {
@@ -19,10 +20,11 @@ class SchemasFuzzTest {
 
     @FuzzTest(maxDuration = "30s")
     void avroPayload(byte[] data) {
-        attempt(() -> ORDER.toJson(Bytes.wrap(data), Budget.forPayload(data.length))).ifPresent(json -> {
-            ORDER.validate(Bytes.wrap(data), Budget.forPayload(data.length));
-            JsonTrees.readSchema(json);
-        });
+        attempt(() -> ORDER.toJson(Bytes.wrap(data), Budget.forPayload(data.length)))
+                .ifPresent(json -> {
+                    ORDER.validate(Bytes.wrap(data), Budget.forPayload(data.length));
+                    JsonTrees.readSchema(json);
+                });
     }
 
     @FuzzTest(maxDuration = "30s")
@@ -41,10 +43,12 @@ class SchemasFuzzTest {
         attempt(() -> SchemaFixtures.parse(type, lines.get(0))).ifPresent(schema -> {
             String canonical = schema.canonicalText(true);
             if (!canonical.contains("'")) {
-                assertThat(SchemaFixtures.parse(type, canonical).canonicalText(true)).isEqualTo(canonical);
+                assertThat(SchemaFixtures.parse(type, canonical).canonicalText(true))
+                        .isEqualTo(canonical);
             }
             for (String line : lines.subList(1, lines.size())) {
-                attempt(() -> schema.fromJson(line, "")).ifPresent(payload -> schema.validate(Bytes.wrap(payload), Budget.forCompatibility()));
+                attempt(() -> schema.fromJson(line, ""))
+                        .ifPresent(payload -> schema.validate(Bytes.wrap(payload), Budget.forCompatibility()));
                 attempt(() -> schema.problemsReading(SchemaFixtures.parse(type, line), Budget.forPayload(0)))
                         .ifPresent(problems -> assertThat(problems).doesNotContain(""));
             }

@@ -1,8 +1,8 @@
 package io.millrace.store;
-import java.util.ArrayList;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 
 /**

@@ -1,6 +1,4 @@
 package io.millrace.store;
-import java.util.Collections;
-import java.util.ArrayList;
 
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -10,6 +8,8 @@ import java.net.SocketException;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -107,8 +107,7 @@ final class S3Store implements ObjectStore {
         return call("s3:GetObject", key, s3 -> {
             try {
                 // The timeouts cover a transformer, but would not cover a returned stream.
-                return s3.getObject(
-                        request, (response, body) -> read(body, response.contentLength(), lengths));
+                return s3.getObject(request, (response, body) -> read(body, response.contentLength(), lengths));
             } catch (S3Exception e) {
                 if (e.statusCode() != 416) {
                     throw e;

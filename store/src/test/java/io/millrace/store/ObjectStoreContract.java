@@ -44,7 +44,8 @@ abstract class ObjectStoreContract {
         assertThat(store.get("a/b", 1, 0)).isEmpty();
         assertThat(store.get("a/b", 4, 1)).isEmpty();
         assertThat(store.get("a/b", 9, 1)).isEmpty();
-        assertThat(store.getRanges("a/b", 1, List.of(2, 2, 2))).containsExactly(new byte[] {1, 2}, new byte[] {3}, new byte[0]);
+        assertThat(store.getRanges("a/b", 1, List.of(2, 2, 2)))
+                .containsExactly(new byte[] {1, 2}, new byte[] {3}, new byte[0]);
     }
 
     @Test

@@ -1,27 +1,29 @@
 package io.millrace.cli;
-import io.millrace.cli.schema.SchemaImporter;
-import java.io.ByteArrayOutputStream;
-import io.millrace.cli.schema.RegistrySnapshot;
-import io.millrace.cli.support.Console;
-import io.millrace.client.admin.SchemaVersion;
-import java.io.PrintStream;
-import java.util.Map;
-import java.io.ByteArrayInputStream;
-import java.util.function.Function;
-import java.io.OutputStream;
-import java.util.List;
-import io.millrace.client.MillraceClient;
-import org.junit.jupiter.api.Test;
-import io.millrace.client.admin.SchemaSource;
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import io.millrace.testkit.MillraceExtension;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Timeout;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.cli.schema.RegistrySnapshot;
+import io.millrace.cli.schema.SchemaImporter;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.SchemaVersion;
+import io.millrace.testkit.MillraceExtension;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Schemas in the command line, backups and the mirror. Only imports add ids to the target. */
 @Tag("slow")
@@ -92,14 +94,16 @@ class SchemaToolsTest {
         cli("schema config saved-z --set compatibility=FULL --set mode=READONLY");
         cli("backup create --to " + backup);
         var quiet = new Console(System.in, OutputStream.nullOutputStream(), System.err, Map.of(), false);
-        assertThat(MillraceCli.run(quiet, "backup", "prune", "--keep=1", "--from=" + backup)).isZero();
+        assertThat(MillraceCli.run(quiet, "backup", "prune", "--keep=1", "--from=" + backup))
+                .isZero();
         String restore = "backup restore --topic saved --from " + backup;
 
         // This also leaves the mode that a killed import would.
         run(TARGET, 0, "schema config saved-a --set mode=IMPORT", "");
         target.schemas().register("saved-a", avro("\"int\""), 9_000, 1);
         assertThat(run(TARGET, 1, restore, "")).contains("saved-a version 1", "id 9000");
-        assertThat(target.admin().listTopics(false)).noneMatch(topic -> topic.name().equals("saved"));
+        assertThat(target.admin().listTopics(false))
+                .noneMatch(topic -> topic.name().equals("saved"));
         run(TARGET, 0, "schema delete saved-a", "");
         run(TARGET, 0, "schema delete saved-a --permanent", "");
         run(TARGET, 0, restore, "");
@@ -135,7 +139,8 @@ class SchemaToolsTest {
 
     private void mirror(String topic) {
         source.admin().createTopic(topic, 1, 1);
-        String from = SOURCE.cluster().bootstrap() + " --schema-registry " + SOURCE.cluster().http(1);
+        String from = SOURCE.cluster().bootstrap() + " --schema-registry "
+                + SOURCE.cluster().http(1);
         run(TARGET, 0, "mirror --cutover --subjects a/b.* --topics " + topic + " --from " + from, "");
     }
 
@@ -143,8 +148,10 @@ class SchemaToolsTest {
         for (String subject : subjects) {
             List<SchemaVersion> versions = source.schemas().list(subject, true);
             assertThat(target.schemas().list(subject, true)).isNotEmpty().isEqualTo(versions);
-            assertThat(target.schemas().settings(subject)).isEqualTo(source.schemas().settings(subject));
-            versions.forEach(it -> assertThat(target.schemas().schema(it.id())).isEqualTo(source.schemas().schema(it.id())));
+            assertThat(target.schemas().settings(subject))
+                    .isEqualTo(source.schemas().settings(subject));
+            versions.forEach(it -> assertThat(target.schemas().schema(it.id()))
+                    .isEqualTo(source.schemas().schema(it.id())));
         }
     }
 
@@ -174,7 +181,8 @@ class SchemaToolsTest {
         var out = new ByteArrayOutputStream();
         var in = new ByteArrayInputStream(input.getBytes(UTF_8));
         Console console = new Console(in, out, new PrintStream(out, true, UTF_8), Map.of(), false);
-        assertThat(MillraceCli.run(console, (command + " -b " + cluster.cluster().bootstrap()).split(" ")))
+        assertThat(MillraceCli.run(
+                        console, (command + " -b " + cluster.cluster().bootstrap()).split(" ")))
                 .as("%s: %s", command, out.toString(UTF_8))
                 .isEqualTo(status);
         return out.toString(UTF_8);

@@ -1,6 +1,4 @@
 package io.millrace.cli;
-import java.nio.file.StandardCopyOption;
-import java.util.Objects;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -28,12 +26,14 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -87,8 +87,8 @@ class TieredReadersTest {
                 "local.retention.bytes", "0",
                 "segment.ms", "1");
         topics.forEach((topic, count) -> client.admin().createTopic(topic, count, 1, tiered));
-        BiFunction<String, Long, Stream<ProducerRecord>> toAll =
-                (value, time) -> topics.keySet().stream().flatMap(topic -> IntStream.range(0, topics.getOrDefault(topic, 0))
+        BiFunction<String, Long, Stream<ProducerRecord>> toAll = (value, time) -> topics.keySet().stream()
+                .flatMap(topic -> IntStream.range(0, topics.getOrDefault(topic, 0))
                         .mapToObj(i -> new ProducerRecord(topic, i, null, Bytes.utf8(value), time, List.of())));
         try (var producer = client.transactionalProducer("history")) {
             producer.initTransactions();

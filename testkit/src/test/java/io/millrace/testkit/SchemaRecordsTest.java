@@ -1,49 +1,49 @@
 package io.millrace.testkit;
-import io.millrace.client.scheduler.HalfMessageProducer;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
-import java.util.HashMap;
-import org.junit.jupiter.api.MethodOrderer;
-import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.Order;
-import io.millrace.client.consumer.FetchedRecords;
-import io.millrace.protocol.Bytes;
-import io.millrace.client.queue.QueueConsumer;
-import io.millrace.client.common.Transport;
-import io.millrace.client.MillraceClient;
-import io.millrace.client.consumer.FetchOptions;
-import java.util.Map;
-import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import java.time.Duration;
-import org.jspecify.annotations.Nullable;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.CompletableFuture;
-import java.util.List;
-import java.util.stream.IntStream;
-import org.junit.jupiter.params.provider.EnumSource;
-import io.millrace.protocol.TopicPartition;
-import io.millrace.protocol.record.StoredRecord;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.common.Transport;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.scheduler.HalfMessageProducer;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.schema.WireFormat;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Schema validation and filters on real brokers. All topics are on broker 1. */
 @Tag("slow")
@@ -81,22 +81,52 @@ class SchemaRecordsTest {
         try (MillraceClient own = cluster.clientBuilder().transport(transport).build();
                 Producer producer = own.newProducer()) {
             producer.sendSync(ProducerRecord.of(topic, TEXT, amount(id, 1)));
-            Map.of(TEXT, "does not start", truncated, "does not match", amount(foreign, 1), topic + "-value", amount(deleted, 1), "not registered")
-.forEach((value, problem) -> assertThatThrownBy(() -> producer.sendSync(ProducerRecord.of(topic, value))).hasMessageContaining(problem));
+            Map.of(
+                            TEXT,
+                            "does not start",
+                            truncated,
+                            "does not match",
+                            amount(foreign, 1),
+                            topic + "-value",
+                            amount(deleted, 1),
+                            "not registered")
+                    .forEach((value, problem) -> assertThatThrownBy(
+                                    () -> producer.sendSync(ProducerRecord.of(topic, value)))
+                            .hasMessageContaining(problem));
 
-            client.admin().alterTopic(topic, Map.of("value.schema.validation", "id", "key.schema.validation", "id", "schema.validation.subjects", "any"), List.of());
+            client.admin()
+                    .alterTopic(
+                            topic,
+                            Map.of(
+                                    "value.schema.validation",
+                                    "id",
+                                    "key.schema.validation",
+                                    "id",
+                                    "schema.validation.subjects",
+                                    "any"),
+                            List.of());
             cluster.awaitMetadata();
             assertThatThrownBy(() -> producer.sendSync(ProducerRecord.of(topic, amount(9_999, 1), truncated)))
                     .hasMessageContaining("records.key: schema id 9999");
             producer.sendSync(ProducerRecord.of(topic, amount(foreign, 1), truncated));
-            assertThat(producer.sendSync(ProducerRecord.of(topic, TEXT, null)).offset()).isEqualTo(2);
+            assertThat(producer.sendSync(ProducerRecord.of(topic, TEXT, null)).offset())
+                    .isEqualTo(2);
         }
     }
 
     @Test
     void kafkaWritesKeepTheirOrderThroughAMiss() throws Exception {
-        int id = create("kafka", Map.of("value.schema.validation", "payload", "message.timestamp.type", "LogAppendTime"));
-        Map<String, Object> settings = Map.of("bootstrap.servers", cluster.bootstrap(), "enable.idempotence", false, "batch.size", 0, "compression.type", "gzip");
+        int id = create(
+                "kafka", Map.of("value.schema.validation", "payload", "message.timestamp.type", "LogAppendTime"));
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers",
+                cluster.bootstrap(),
+                "enable.idempotence",
+                false,
+                "batch.size",
+                0,
+                "compression.type",
+                "gzip");
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
             var sent = Stream.of(amount(id, 1).toByteArray(), null, null, TEXT.toByteArray())
                     .map(value -> producer.send(new org.apache.kafka.clients.producer.ProducerRecord<>("kafka", value)))
@@ -106,8 +136,11 @@ class SchemaRecordsTest {
             }
             assertThatThrownBy(sent.get(3)::get).hasCauseInstanceOf(InvalidRecordException.class);
         }
-        HttpRequest metrics = HttpRequest.newBuilder(cluster.http(1).resolve("/metrics")).build();
-        assertThat(HttpClient.newHttpClient().send(metrics, HttpResponse.BodyHandlers.ofString()).body())
+        HttpRequest metrics =
+                HttpRequest.newBuilder(cluster.http(1).resolve("/metrics")).build();
+        assertThat(HttpClient.newHttpClient()
+                        .send(metrics, HttpResponse.BodyHandlers.ofString())
+                        .body())
                 .containsPattern("millrace_schema_rejected_records_total\\S* [1-9]");
     }
 
@@ -115,15 +148,21 @@ class SchemaRecordsTest {
     void transactionsAndDelayedMessagesAreValidatedButImportsAreNot() {
         ProducerRecord valid = ProducerRecord.of("paths", amount(create("paths", PAYLOAD), 1));
         ProducerRecord invalid = ProducerRecord.of("paths", TEXT);
-        client.importer("paths", 0).append(0, List.of(new StoredRecord(0, System.currentTimeMillis(), null, TEXT, List.of())), 1);
+        client.importer("paths", 0)
+                .append(0, List.of(new StoredRecord(0, System.currentTimeMillis(), null, TEXT, List.of())), 1);
         try (TransactionalProducer producer = client.transactionalProducer("id")) {
             producer.initTransactions();
             producer.inTransaction(it -> it.sendSync(valid));
-            assertThatThrownBy(() -> producer.inTransaction(it -> it.sendSync(invalid))).hasMessageContaining("schema id");
+            assertThatThrownBy(() -> producer.inTransaction(it -> it.sendSync(invalid)))
+                    .hasMessageContaining("schema id");
         }
-        assertThatThrownBy(() -> client.scheduler().schedule(List.of(valid, invalid), Duration.ZERO).join()).hasMessageContaining("schema id");
+        assertThatThrownBy(() -> client.scheduler()
+                        .schedule(List.of(valid, invalid), Duration.ZERO)
+                        .join())
+                .hasMessageContaining("schema id");
         client.scheduler().schedule(valid, Duration.ZERO).join();
-        try (var halves = client.scheduler().halfMessageProducer("paths", "group", (id, record) -> HalfMessageProducer.Decision.COMMIT)) {
+        try (var halves = client.scheduler()
+                .halfMessageProducer("paths", "group", (id, record) -> HalfMessageProducer.Decision.COMMIT)) {
             assertThatThrownBy(() -> halves.prepare(invalid)).hasMessageContaining("schema id");
         }
     }
@@ -147,10 +186,10 @@ class SchemaRecordsTest {
         cluster = EmbeddedCluster.start(5);
         client = cluster.client();
         int id = createReaders();
-        
+
         ProducerRecord cached = ProducerRecord.of("cached", amount(create("cached", PAYLOAD), 1));
         ProducerRecord uncached = ProducerRecord.of("uncached", amount(create("uncached", PAYLOAD), 1));
-        
+
         // Without the brokers 4 and 5, only the registry lacks a quorum.
         Map<TopicPartition, List<Integer>> replicas = new HashMap<>();
         replicas.put(new TopicPartition("__schemas", 0), List.of(3, 4, 5));
@@ -186,35 +225,47 @@ class SchemaRecordsTest {
     private static int createReaders() {
         int id = create("source", Map.of());
         create("target", PAYLOAD); // The route's records have another schema.
-client.routes().create("route", "source", "target", FILTER, true);
+        client.routes().create("route", "source", "target", FILTER, true);
         client.queueAdmin().alterGroup("workers", Map.of("filter", FILTER, "auto.offset.reset", "earliest"));
         return id;
     }
 
     private static void fillSource(Producer producer, int id) {
         // These values only look as if they had a schema, and are more than one read may look up.
-            producer.sendBatch(IntStream.range(0, 1_100).mapToObj(i -> ProducerRecord.of("source", amount(10_000 + i, 20))).toList()).join();
-            producer.sendSync(ProducerRecord.of("source", amount(id, 5)));
-            producer.sendSync(ProducerRecord.of("source", amount(id, 20)));
+        producer.sendBatch(IntStream.range(0, 1_100)
+                        .mapToObj(i -> ProducerRecord.of("source", amount(10_000 + i, 20)))
+                        .toList())
+                .join();
+        producer.sendSync(ProducerRecord.of("source", amount(id, 5)));
+        producer.sendSync(ProducerRecord.of("source", amount(id, 20)));
     }
 
     private static void assertReadersGetTheMatch(QueueConsumer queue, int id) {
         assertThat(first("source", FILTER)).isEqualTo(amount(id, 20));
         assertThat(first("target", "")).isEqualTo(amount(id, 20));
-            assertThat(queue.receive(10, Duration.ofSeconds(30))).map(it -> it.record().value()).containsExactly(amount(id, 20));
-            assertThat(client.admin().traceMessage(new TopicPartition("source", 0), 1_100).toString()).contains("filter excludes");
+        assertThat(queue.receive(10, Duration.ofSeconds(30)))
+                .map(it -> it.record().value())
+                .containsExactly(amount(id, 20));
+        assertThat(client.admin()
+                        .traceMessage(new TopicPartition("source", 0), 1_100)
+                        .toString())
+                .contains("filter excludes");
     }
 
     /** Polls at the pace of an empty fetch. */
     private static void await(BooleanSupplier condition) {
         while (!condition.getAsBoolean()) {
-            client.reader("target", 0).fetch(0, FetchOptions.DEFAULT.withWaitMax(Duration.ofMillis(50))).join();
+            client.reader("target", 0)
+                    .fetch(0, FetchOptions.DEFAULT.withWaitMax(Duration.ofMillis(50)))
+                    .join();
         }
     }
 
     private static @Nullable Bytes first(String topic, String filter) {
         for (long offset = 0; ; ) {
-            FetchedRecords fetched = client.reader(topic, 0).fetch(offset, FetchOptions.DEFAULT.withFilter(filter).withWaitMax(Duration.ofSeconds(1))).join();
+            FetchedRecords fetched = client.reader(topic, 0)
+                    .fetch(offset, FetchOptions.DEFAULT.withFilter(filter).withWaitMax(Duration.ofSeconds(1)))
+                    .join();
             if (!fetched.records().isEmpty()) {
                 return fetched.records().get(0).value();
             }
@@ -230,8 +281,11 @@ client.routes().create("route", "source", "target", FILTER, true);
     }
 
     private static int register(String doc, String topic) {
-        String text = "{\"type\":\"record\",\"name\":\"" + topic + "\",\"doc\":\"" + doc + "\",\"fields\":[{\"name\":\"amount\",\"type\":\"int\"}]}";
-        return client.schemas().register(topic + "-value", new SchemaSource(SchemaSource.Type.AVRO, text, List.of())).id();
+        String text = "{\"type\":\"record\",\"name\":\"" + topic + "\",\"doc\":\"" + doc
+                + "\",\"fields\":[{\"name\":\"amount\",\"type\":\"int\"}]}";
+        return client.schemas()
+                .register(topic + "-value", new SchemaSource(SchemaSource.Type.AVRO, text, List.of()))
+                .id();
     }
 
     private static Bytes amount(int id, int amount) {

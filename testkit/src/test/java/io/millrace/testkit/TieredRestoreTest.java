@@ -1,5 +1,4 @@
 package io.millrace.testkit;
-import java.net.InetAddress;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -19,6 +18,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -284,8 +284,9 @@ class TieredRestoreTest {
                         Map.of(new ConfigResource(ConfigResource.Type.TOPIC, topic), entries), false)
                 .build();
         ByteBuffer bytes = request.serializeWithHeader(new RequestHeader(request.apiKey(), request.version(), "", 1));
-        try (Socket socket =
-                new Socket(InetAddress.getLoopbackAddress(), URI.create("//" + target.bootstrap()).getPort())) {
+        try (Socket socket = new Socket(
+                InetAddress.getLoopbackAddress(),
+                URI.create("//" + target.bootstrap()).getPort())) {
             socket.getOutputStream()
                     .write(ByteBuffer.allocate(4 + bytes.limit())
                             .putInt(bytes.limit())

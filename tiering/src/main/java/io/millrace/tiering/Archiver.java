@@ -1,16 +1,16 @@
 package io.millrace.tiering;
-import java.util.concurrent.atomic.AtomicInteger;
-import io.millrace.partition.replica.remote.UploadScheduler;
 
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.partition.replica.remote.UploadScheduler;
 import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 

@@ -1,14 +1,14 @@
 package io.millrace.tiering;
-import io.millrace.partition.replica.remote.DamagedObjectException;
-import java.util.Optional;
-import java.util.stream.LongStream;
 
 import io.millrace.partition.producer.Generation;
+import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.LongStream;
 
 /** The next manifest of a partition, while a round builds it. It reads and writes pages. Confined to one thread. */
 final class ManifestEditor {

@@ -7,7 +7,6 @@ import io.millrace.store.MissingObjectException;
 import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -27,7 +26,8 @@ final class ObjectCache<V> {
     /** A range of an object. Without a checksum, the length is only a limit, and the parser verifies the bytes. */
     record Part(String key, long position, int length, OptionalInt checksum) {
         boolean matches(byte[] bytes) {
-            return checksum.isEmpty() || (bytes.length == length && checksum.getAsInt() == Block.checksum(bytes, 0, length));
+            return checksum.isEmpty()
+                    || (bytes.length == length && checksum.getAsInt() == Block.checksum(bytes, 0, length));
         }
     }
 
@@ -66,12 +66,18 @@ final class ObjectCache<V> {
         try {
             for (Part part : adjacent) {
                 if (cache.getIfPresent(part) == null && prefetches.putIfAbsent(part, done) == null) {
-                    parts.add(part); } else if (!parts.isEmpty()) { break; }
+                    parts.add(part);
+                } else if (!parts.isEmpty()) {
+                    break;
+                }
             }
             if (parts.isEmpty()) {
                 return;
             }
-            List<byte[]> ranges = store.getRanges(parts.get(0).key(), parts.get(0).position(), parts.stream().map(Part::length).toList());
+            List<byte[]> ranges = store.getRanges(
+                    parts.get(0).key(),
+                    parts.get(0).position(),
+                    parts.stream().map(Part::length).toList());
             for (int i = 0; i < parts.size(); i++) {
                 byte[] bytes = ranges.get(i);
                 if (parts.get(i).matches(bytes)) {

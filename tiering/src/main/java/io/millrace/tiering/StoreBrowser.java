@@ -1,9 +1,6 @@
 package io.millrace.tiering;
-import java.util.Set;
-import java.util.TreeSet;
-import io.millrace.partition.replica.remote.DamagedObjectException;
-import java.util.Optional;
 
+import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.store.ObjectStore;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
@@ -11,6 +8,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;

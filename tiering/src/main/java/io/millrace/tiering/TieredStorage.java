@@ -1,5 +1,4 @@
 package io.millrace.tiering;
-import io.millrace.partition.replica.remote.UploadScheduler;
 
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
@@ -10,6 +9,7 @@ import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.partition.replica.remote.UploadScheduler;
 import io.millrace.store.ObjectStore;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.Closeable;

@@ -1,14 +1,11 @@
 package io.millrace.tiering;
-import java.util.Objects;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.replica.remote.TieringPolicy;
-import io.millrace.partition.replica.remote.UploadScheduler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
@@ -16,10 +13,13 @@ import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.RemoteLog;
+import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.partition.replica.remote.UploadScheduler;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;

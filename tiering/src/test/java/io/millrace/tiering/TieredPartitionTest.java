@@ -1,5 +1,4 @@
 package io.millrace.tiering;
-import io.millrace.partition.replica.api.RemoteStatus;
 
 import static io.millrace.tiering.TieredGroup.COMMITTED;
 import static io.millrace.tiering.TieredGroup.UNCOMMITTED;
@@ -15,6 +14,7 @@ import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.io.IOException;

@@ -1,5 +1,4 @@
 package io.millrace.api.fetch;
-import io.millrace.coordinator.schema.SchemaResolver;
 
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
@@ -14,6 +13,7 @@ import io.millrace.api.request.ExceptionMapper;
 import io.millrace.api.request.NamedPartition;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;

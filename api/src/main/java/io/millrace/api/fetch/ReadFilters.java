@@ -1,10 +1,10 @@
 package io.millrace.api.fetch;
-import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
@@ -86,8 +86,9 @@ final class ReadFilters {
             skippedBytes = 0;
             return read.thenCompose(fetched -> {
                 reservation.resize(fetched.batches().sizeBytes()); // for the time in the queue
-                return CompletableFuture.completedFuture(fetched).thenComposeAsync(
-                        slice -> schemas.run(() -> 0, lookup -> filter(slice, offset, lookup)), executor);
+                return CompletableFuture.completedFuture(fetched)
+                        .thenComposeAsync(
+                                slice -> schemas.run(() -> 0, lookup -> filter(slice, offset, lookup)), executor);
             });
         }
 

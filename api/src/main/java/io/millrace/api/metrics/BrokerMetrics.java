@@ -1,5 +1,4 @@
 package io.millrace.api.metrics;
-import io.millrace.coordinator.schema.SchemaCoordinator;
 
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -17,6 +16,7 @@ import io.micrometer.core.instrument.config.MeterFilter;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.millrace.coordinator.route.RouteCoordinator;
+import io.millrace.coordinator.schema.SchemaCoordinator;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.partition.raft.log.redo.RedoLog;

@@ -1,6 +1,4 @@
 package io.millrace.api.produce;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.Executor;
 
 import io.millrace.api.memory.OutboundResponse;
 import io.millrace.api.memory.RequestMemoryPool;
@@ -47,6 +45,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** The operations that write records. */
 public final class ProduceApi {
@@ -287,12 +287,16 @@ public final class ProduceApi {
             @Override
             public CompletableFuture<ProduceValidator.ValidatedProduce> validate() {
                 if (asLeader && work.get() >= REQUEST_WORK_MAX) {
-                    throw new ApiError.Overloaded("the request has too many bytes to decompress or validate", REQUEST_WORK_MAX).asException();
+                    throw new ApiError.Overloaded(
+                                    "the request has too many bytes to decompress or validate", REQUEST_WORK_MAX)
+                            .asException();
                 }
                 return schemas.run(() -> ThrottledWrite.heapBytes(request), rules -> {
                     try {
-                        return validator.validate(request, new ProduceValidator.Options(
-                                asLeader, transaction.isPresent(), trustedImport, work::addAndGet, rules));
+                        return validator.validate(
+                                request,
+                                new ProduceValidator.Options(
+                                        asLeader, transaction.isPresent(), trustedImport, work::addAndGet, rules));
                     } finally {
                         work.addAndGet(rules.work());
                     }

@@ -1,11 +1,11 @@
 package io.millrace.api.produce;
-import io.millrace.coordinator.schema.SchemaLookup;
 
 import com.google.protobuf.ByteString;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.transaction.TransactionalProducer;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionRequest;
@@ -123,7 +123,12 @@ public final class ProduceValidator {
      * @param trustedImport whether a super user imports it. A backup can have records from before {@link RecordLimits}.
      * @param onDecompressed gets an upper bound on the decompressed bytes of each batch
      */
-    record Options(boolean kafkaClient, boolean transactional, boolean trustedImport, IntConsumer onDecompressed, SchemaRules schemas) {}
+    record Options(
+            boolean kafkaClient,
+            boolean transactional,
+            boolean trustedImport,
+            IntConsumer onDecompressed,
+            SchemaRules schemas) {}
 
     /**
      * Validates all messages, and continues after an invalid one.
@@ -131,7 +136,9 @@ public final class ProduceValidator {
      * @throws io.millrace.node.error.ApiException if the request is rejected
      */
     ValidatedProduce validate(ProduceRequest request) {
-        return validate(request, new Options(false, request.hasTransaction(), false, bytes -> {}, new SchemaRules(SchemaLookup.none())));
+        return validate(
+                request,
+                new Options(false, request.hasTransaction(), false, bytes -> {}, new SchemaRules(SchemaLookup.none())));
     }
 
     ValidatedProduce validate(ProduceRequest request, Options options) {
@@ -209,7 +216,8 @@ public final class ProduceValidator {
 
     // Plain records.
 
-    private ValidatedProduce validateRecords(TopicMetadata topic, TopicSettings settings, ProduceRequest request, SchemaRules schemas) {
+    private ValidatedProduce validateRecords(
+            TopicMetadata topic, TopicSettings settings, ProduceRequest request, SchemaRules schemas) {
         List<Record> records = request.getRecords().getRecordsList();
         if (records.isEmpty()) {
             throw new ApiError.EmptyBatch().asException();
@@ -264,9 +272,9 @@ public final class ProduceValidator {
         Bytes key = record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null;
         Bytes value = record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null;
         List<Header> headers = RecordRules.headersOf(record);
-        Optional<ApiError> problem =
-                tooLarge(index, RecordBatchBuilder.sizeOfBatchOf(key, value, headers), headers.size(), largest)
-                        .or(() -> schemas.check(key, value));
+        Optional<ApiError> problem = tooLarge(
+                        index, RecordBatchBuilder.sizeOfBatchOf(key, value, headers), headers.size(), largest)
+                .or(() -> schemas.check(key, value));
         if (problem.isPresent()) {
             messages.addInvalid(problem.get());
             return;
@@ -385,7 +393,13 @@ public final class ProduceValidator {
                 options,
                 batch -> checkTransaction(batch, request, options.transactional()));
         return buildResult(
-                settings, target, request, messages, options.schemas(), valid.plainBytes(), () -> concatenated(batches, valid.batches()));
+                settings,
+                target,
+                request,
+                messages,
+                options.schemas(),
+                valid.plainBytes(),
+                () -> concatenated(batches, valid.batches()));
     }
 
     /**
@@ -439,7 +453,8 @@ public final class ProduceValidator {
                     messages.addInvalid(problem.get());
                 } else {
                     // Retention would treat records without a timestamp as expired.
-                    boolean stamps = settings.usesLogAppendTime() || batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP;
+                    boolean stamps =
+                            settings.usesLogAppendTime() || batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP;
                     if (stamps) {
                         stamped.add(batch);
                     }

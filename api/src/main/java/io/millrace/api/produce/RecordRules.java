@@ -54,7 +54,8 @@ public final class RecordRules {
             RecordCursor records = batch.cursor(decompressedBytesMax);
             List<ApiError.InvalidRecord> invalid = new ArrayList<>();
             for (int i = 0; (invalid.isEmpty() || errors <= LATER_ERRORS_MAX) && records.next(); i++) {
-                Optional<ApiError> found = check(records.key() != null, records.timestampMillis()).or(() -> schemas.check(records.key(), records.value()));
+                Optional<ApiError> found = check(records.key() != null, records.timestampMillis())
+                        .or(() -> schemas.check(records.key(), records.value()));
                 if (found.isPresent()) {
                     invalid.add(new ApiError.InvalidRecord(i, found.get()));
                     errors++;

@@ -1,18 +1,18 @@
 package io.millrace.api.produce;
-import io.millrace.schema.format.ParsedSchema;
-import io.millrace.partition.net.ClientText;
-import io.millrace.controller.metadata.TopicSetting;
-import io.millrace.protocol.Bytes;
-import io.millrace.node.error.ApiError;
-import io.millrace.controller.metadata.TopicSettings;
-import java.util.Optional;
-import io.millrace.coordinator.schema.SchemaLookup;
-import org.jspecify.annotations.Nullable;
 
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
+import io.millrace.node.error.ApiError;
+import io.millrace.partition.net.ClientText;
+import io.millrace.protocol.Bytes;
 import io.millrace.schema.WireFormat;
 import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** The schema validation of the records of one request, which share a limit on their work. Not thread-safe. */
 public final class SchemaRules {
@@ -37,14 +37,17 @@ public final class SchemaRules {
     /** Applies the settings of the request's topic. Until then, all records pass. */
     public void configure(String topic, TopicSettings settings) {
         if (settings.validatesSchemas()) {
-            boolean anySubject = settings.choice(TopicSetting.SCHEMA_VALIDATION_SUBJECTS).equals("any");
+            boolean anySubject =
+                    settings.choice(TopicSetting.SCHEMA_VALIDATION_SUBJECTS).equals("any");
             keys = rule(topic, "key", anySubject, settings.choice(TopicSetting.KEY_SCHEMA_VALIDATION));
             values = rule(topic, "value", anySubject, settings.choice(TopicSetting.VALUE_SCHEMA_VALIDATION));
         }
     }
 
     private static @Nullable Rule rule(String topic, String part, boolean anySubject, String level) {
-        return level.equals("none") ? null : new Rule(part, anySubject ? "" : topic + "-" + part, level.equals("payload"));
+        return level.equals("none")
+                ? null
+                : new Rule(part, anySubject ? "" : topic + "-" + part, level.equals("payload"));
     }
 
     boolean isEnabled() {

@@ -1,9 +1,10 @@
 package io.millrace.api.produce;
-import java.util.function.LongSupplier;
-import java.util.concurrent.atomic.LongAdder;
-import java.util.concurrent.CompletableFuture;
+
 import io.millrace.coordinator.schema.SchemaResolver;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 
 /** The source of {@link SchemaRules} for the writes of clients. Thread-safe. */
 public final class SchemaValidator {

@@ -1,11 +1,9 @@
 package io.millrace.api.produce;
-import io.millrace.protocol.v1.ProduceRequest;
 
 import io.millrace.api.memory.RequestMemoryPool;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionGateway;
@@ -13,6 +11,7 @@ import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.v1.ProduceRequest;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CancellationException;

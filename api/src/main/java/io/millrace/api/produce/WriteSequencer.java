@@ -1,12 +1,13 @@
 package io.millrace.api.produce;
-import java.util.concurrent.ConcurrentHashMap;
+
+import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.dispatch.Tenant;
-import io.millrace.node.error.ApiError;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 
 /**
  * The order of one call's writes. While a write waits for schemas, the later writes to its topic wait behind it. If the
@@ -34,7 +35,9 @@ final class WriteSequencer {
         CompletableFuture<Void> previous = tails.get(topic);
         if (previous == null) {
             CompletableFuture<V> validated = write.validate();
-            return validated.isDone() ? validated.thenCompose(write::send) : enqueue(topic, write, write.hold(), validated, threads);
+            return validated.isDone()
+                    ? validated.thenCompose(write::send)
+                    : enqueue(topic, write, write.hold(), validated, threads);
         }
         Runnable release = write.hold();
         CompletableFuture<V> validated = previous.thenComposeAsync(
@@ -51,7 +54,9 @@ final class WriteSequencer {
         CompletableFuture<Void> turn = new CompletableFuture<>();
         tails.put(topic, turn);
         // A new task for each write keeps a failure from recursing through the queue.
-        return validated.whenCompleteAsync((valid, thrown) -> release.run(), Tenant.current().on(threads))
+        return validated
+                .whenCompleteAsync(
+                        (valid, thrown) -> release.run(), Tenant.current().on(threads))
                 .thenApply(valid -> {
                     write.checkAfterWait();
                     return write.send(valid);

@@ -1,13 +1,11 @@
 package io.millrace.api.scheduler;
-import java.util.Optional;
-import java.util.concurrent.CompletionStage;
-import io.millrace.api.produce.SchemaValidator;
 
 import static io.millrace.api.group.GroupRequestValidator.check;
 
 import com.google.protobuf.MessageLite;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.produce.RecordRules;
+import io.millrace.api.produce.SchemaValidator;
 import io.millrace.api.produce.TopicSettingsCache;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
@@ -31,7 +29,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntSupplier;
 import java.util.zip.CRC32C;
@@ -50,7 +50,8 @@ public final class ScheduleValidator {
     private final int requestBytesMax;
     private final TopicSettingsCache parsedSettings = new TopicSettingsCache();
 
-    public ScheduleValidator(TopicLookup topics, IntSupplier messageBytesMax, int requestBytesMax, SchemaValidator schemas) {
+    public ScheduleValidator(
+            TopicLookup topics, IntSupplier messageBytesMax, int requestBytesMax, SchemaValidator schemas) {
         this.schemas = schemas;
         this.topics = topics;
         this.messageBytesMax = messageBytesMax;
@@ -65,17 +66,21 @@ public final class ScheduleValidator {
 
     /** Applies the topic's schema validation. The delivery does not repeat it. */
     CompletionStage<?> checkSchemas(TopicMetadata topic, List<Submission> messages) {
-        return schemas.run(() -> messages.stream().mapToLong(it -> it.message().getSizeBytes()).sum(), rules -> {
-            rules.configure(topic.name(), parsedSettings.of(topic));
-            for (int i = 0; i < messages.size(); i++) {
-                StoredRecord record = messages.get(i).record();
-                Optional<ApiError> problem = rules.check(record.key(), record.value());
-                if (problem.isPresent()) {
-                    throw new ApiError.InvalidRecord(i, problem.get()).asException();
-                }
-            }
-            return messages;
-        });
+        return schemas.run(
+                () -> messages.stream()
+                        .mapToLong(it -> it.message().getSizeBytes())
+                        .sum(),
+                rules -> {
+                    rules.configure(topic.name(), parsedSettings.of(topic));
+                    for (int i = 0; i < messages.size(); i++) {
+                        StoredRecord record = messages.get(i).record();
+                        Optional<ApiError> problem = rules.check(record.key(), record.value());
+                        if (problem.isPresent()) {
+                            throw new ApiError.InvalidRecord(i, problem.get()).asException();
+                        }
+                    }
+                    return messages;
+                });
     }
 
     /** Ignores the limits and the topic's rules, which may have changed since the message was accepted. */

@@ -1,6 +1,5 @@
 package io.millrace.api.scheduler;
 
-import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
 import static io.millrace.coordinator.scheduler.state.IndexEntries.isFinished;
 
 import io.millrace.api.group.GroupRequestValidator;
@@ -15,6 +14,7 @@ import io.millrace.coordinator.format.SchedulerCommand.Half;
 import io.millrace.coordinator.format.SchedulerReply.Found;
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
+import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
 import io.millrace.coordinator.scheduler.ScheduledId;
 import io.millrace.coordinator.scheduler.SchedulerClient;
 import io.millrace.coordinator.scheduler.SchedulerClient.Submission;
@@ -92,17 +92,16 @@ public final class SchedulerApi {
         List<Submission> messages = validator.validate(topic, request.getMessagesList());
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
-        return store(topic, key, messages, Optional.empty(), caller)
-                .thenApply(stored -> {
-                    ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
-                    long id = stored.getFirstId();
-                    for (Submission submission : messages) {
-                        response.addReceiptsBuilder()
-                                .setId(new ScheduledId(topic.name(), id++).toString())
-                                .setDeliverAtMillis(SchedulerStateMachine.dueMillis(submission.message(), stored));
-                    }
-                    return response.build();
-                });
+        return store(topic, key, messages, Optional.empty(), caller).thenApply(stored -> {
+            ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
+            long id = stored.getFirstId();
+            for (Submission submission : messages) {
+                response.addReceiptsBuilder()
+                        .setId(new ScheduledId(topic.name(), id++).toString())
+                        .setDeliverAtMillis(SchedulerStateMachine.dueMillis(submission.message(), stored));
+            }
+            return response.build();
+        });
     }
 
     public CompletionStage<ScheduledMessage> prepareMessage(PrepareMessageRequest request, RequestContext caller) {
@@ -346,7 +345,9 @@ public final class SchedulerApi {
 
     private CompletionStage<Request> store(
             TopicMetadata topic, UUID key, List<Submission> messages, Optional<Half> half, RequestContext caller) {
-        return validator.checkSchemas(topic, messages).thenCompose(valid ->
-                schedulers.store(topic, key, messages, half, access.owner(caller), timeouts.timeoutMillis(caller)));
+        return validator
+                .checkSchemas(topic, messages)
+                .thenCompose(valid -> schedulers.store(
+                        topic, key, messages, half, access.owner(caller), timeouts.timeoutMillis(caller)));
     }
 }

@@ -1,17 +1,18 @@
 package io.millrace.api.schema;
-import io.millrace.schema.format.ParsedSchema;
+
+import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.SubjectRevision;
 import io.millrace.node.error.SchemaErrorCode;
-import java.util.ArrayList;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.coordinator.format.SchemaReply;
-import java.util.List;
 import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.protocol.v1.SchemaConfig.Compatibility;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SubjectVersion;
 import io.millrace.schema.Schemas;
 import io.millrace.schema.format.Budget;
-import io.millrace.protocol.v1.SchemaConfig.Compatibility;
+import io.millrace.schema.format.ParsedSchema;
+import io.millrace.schema.format.SchemaException;
+import java.util.ArrayList;
+import java.util.List;
 
 /** A new schema, and its comparison with earlier versions within one budget. Used by one thread at a time. */
 final class CompatibilityCheck {
@@ -57,7 +58,12 @@ final class CompatibilityCheck {
 
     /** Returns the ids that remain to be compared. The check ends at the first incompatible version. */
     List<Integer> remainingIds() {
-        return problems.isEmpty() ? revision.getComparedList().stream().skip(compared).map(SubjectVersion::getId).toList() : List.of();
+        return problems.isEmpty()
+                ? revision.getComparedList().stream()
+                        .skip(compared)
+                        .map(SubjectVersion::getId)
+                        .toList()
+                : List.of();
     }
 
     /** Compares with the first remaining id. A schema that was deleted meanwhile has made the revision stale. */

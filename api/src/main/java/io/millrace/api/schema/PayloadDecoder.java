@@ -1,7 +1,7 @@
 package io.millrace.api.schema;
+
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.net.ClientText;
-
 import io.millrace.protocol.Bytes;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.ParsedSchema;
@@ -31,8 +31,12 @@ public final class PayloadDecoder {
     private final List<byte[]> payloads;
 
     PayloadDecoder(@Nullable List<byte[]> payloads) {
-        if (payloads == null || payloads.size() > PAYLOADS_MAX || payloads.stream().anyMatch(Objects::isNull)) {
-            throw new ApiError.InvalidRequest("payloads", "must be a list of at most " + PAYLOADS_MAX + " base64 strings").asException();
+        if (payloads == null
+                || payloads.size() > PAYLOADS_MAX
+                || payloads.stream().anyMatch(Objects::isNull)) {
+            throw new ApiError.InvalidRequest(
+                            "payloads", "must be a list of at most " + PAYLOADS_MAX + " base64 strings")
+                    .asException();
         }
         this.payloads = payloads;
     }
@@ -42,7 +46,8 @@ public final class PayloadDecoder {
     }
 
     Response decode(ParsedSchema schema) {
-        return new Response(payloads.stream().map(payload -> decode(schema, payload)).toList());
+        return new Response(
+                payloads.stream().map(payload -> decode(schema, payload)).toList());
     }
 
     private Result decode(ParsedSchema schema, byte[] payload) {

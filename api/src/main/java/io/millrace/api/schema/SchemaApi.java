@@ -1,47 +1,48 @@
 package io.millrace.api.schema;
-import io.millrace.schema.protobuf.ProtobufSchema;
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.protocol.v1.ListSubjectVersionsRequest;
-import java.util.List;
-import io.millrace.api.request.RequestContext;
-import java.util.function.Supplier;
-import io.millrace.protocol.v1.GetSubjectVersionRequest;
-import io.millrace.protocol.v1.GetSchemaConfigRequest;
-import io.millrace.protocol.v1.SchemaConfigResponse;
+
 import io.millrace.api.request.AccessControl;
-import java.util.Map;
-import io.millrace.protocol.v1.GetSchemaResponse;
-import java.util.concurrent.CompletionStage;
-import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.coordinator.format.SchemaCommand;
+import io.millrace.coordinator.format.SchemaReply;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
+import io.millrace.node.capacity.CapacityUsage;
+import io.millrace.node.capacity.WorkBacklog;
+import io.millrace.node.error.ApiError;
 import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.partition.dispatch.FairExecutor;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AlterSchemaConfigRequest;
+import io.millrace.protocol.v1.CheckSchemaRequest;
 import io.millrace.protocol.v1.CheckSchemaResponse;
-import io.millrace.node.capacity.CapacityUsage;
-import java.util.concurrent.Executor;
-import java.util.function.Function;
-import io.millrace.coordinator.format.SchemaCommand;
-import io.millrace.node.error.ApiError;
-import io.millrace.protocol.v1.LookUpSchemaRequest;
 import io.millrace.protocol.v1.DeleteSubjectRequest;
 import io.millrace.protocol.v1.DeleteSubjectResponse;
-import java.util.function.Predicate;
-import io.millrace.coordinator.schema.SchemaCoordinatorClient;
-import io.millrace.protocol.v1.ListSubjectVersionsResponse;
-import java.util.TreeMap;
-import io.millrace.protocol.v1.CheckSchemaRequest;
-import io.millrace.node.capacity.WorkBacklog;
-import io.millrace.protocol.v1.AlterSchemaConfigRequest;
-import io.millrace.coordinator.format.SchemaReply;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.api.request.RequestTimeouts;
+import io.millrace.protocol.v1.GetSchemaConfigRequest;
 import io.millrace.protocol.v1.GetSchemaRequest;
+import io.millrace.protocol.v1.GetSchemaResponse;
+import io.millrace.protocol.v1.GetSubjectVersionRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsResponse;
+import io.millrace.protocol.v1.LookUpSchemaRequest;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaConfig;
+import io.millrace.protocol.v1.SchemaConfigResponse;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SubjectVersion;
 import io.millrace.schema.Schemas;
-import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.security.Operation;
+import io.millrace.schema.protobuf.ProtobufSchema;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * The operations of {@code schemas.proto}. They throw, or fail with, an {@code ApiException}. Schemas are parsed on
@@ -51,7 +52,8 @@ public final class SchemaApi {
     private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors() / 2);
     private static final long BACKLOG_BYTES_MAX = 32 << 20;
     private static final int TASK_BYTES = 1 << 10;
-    private static final ApiError BUSY = new ApiError.Overloaded("too many schemas are being checked", BACKLOG_BYTES_MAX);
+    private static final ApiError BUSY =
+            new ApiError.Overloaded("too many schemas are being checked", BACKLOG_BYTES_MAX);
 
     private final AccessControl access;
     private final SchemaCoordinatorClient coordinator;
@@ -72,23 +74,31 @@ public final class SchemaApi {
     public CompletionStage<SubjectVersion> registerSchema(RegisterSchemaRequest request, RequestContext caller) {
         Resource subject = require(caller, Operation.WRITE, request.getSubject());
         if (request.getId() < 0 || request.getVersion() < 0) {
-            throw new ApiError.InvalidRequest(request.getId() < 0 ? "id" : "version", "must not be negative").asException();
+            throw new ApiError.InvalidRequest(request.getId() < 0 ? "id" : "version", "must not be negative")
+                    .asException();
         } else if (request.getId() > 0) {
             access.require(caller, Operation.ALTER, Resource.CLUSTER); // all subjects share the ids
         }
         // The audit line is written at the end, and then has the assigned numbers.
         Map<String, Integer> details = new TreeMap<>(Map.of("id", request.getId(), "version", request.getVersion()));
-        return access.audited(caller, subject, "register-schema", details, () -> new Call(caller).register(request).thenApply(version -> {
-            details.putAll(Map.of("id", version.getId(), "version", version.getVersion()));
-            return version;
-        }));
+        return access.audited(caller, subject, "register-schema", details, () -> new Call(caller)
+                .register(request)
+                .thenApply(version -> {
+                    details.putAll(Map.of("id", version.getId(), "version", version.getVersion()));
+                    return version;
+                }));
     }
 
     public CompletionStage<SubjectVersion> lookUpSchema(LookUpSchemaRequest request, RequestContext caller) {
         requireRead(caller, request.getSubject());
         Call call = new Call(caller);
-        return call.parse(request.getSubject(), request.getSchema(), 0, config -> request.getNormalize() || config.getNormalize(),
-                        check -> call.send(command().setLookUp(request.toBuilder().setSchema(check.canonical()))))
+        return call.parse(
+                        request.getSubject(),
+                        request.getSchema(),
+                        0,
+                        config -> request.getNormalize() || config.getNormalize(),
+                        check -> call.send(
+                                command().setLookUp(request.toBuilder().setSchema(check.canonical()))))
                 .thenApply(SchemaReply::getVersion);
     }
 
@@ -96,28 +106,38 @@ public final class SchemaApi {
         requireRead(caller, request.getSubject());
         SchemaRequests.checkVersion(request.getVersion());
         Call call = new Call(caller);
-        return call.parse(request.getSubject(), request.getSchema(), request.getVersion(), config -> false, call::compare)
-                .thenApply(problems -> CheckSchemaResponse.newBuilder().addAllProblems(problems).build());
+        return call.parse(
+                        request.getSubject(), request.getSchema(), request.getVersion(), config -> false, call::compare)
+                .thenApply(problems -> CheckSchemaResponse.newBuilder()
+                        .addAllProblems(problems)
+                        .build());
     }
 
     public CompletionStage<GetSchemaResponse> getSchema(GetSchemaRequest request, RequestContext caller) {
-        return new Call(caller).read(request.getId()).thenApply(schema -> GetSchemaResponse.newBuilder().setSchema(schema).build());
+        return new Call(caller).read(request.getId()).thenApply(schema -> GetSchemaResponse.newBuilder()
+                .setSchema(schema)
+                .build());
     }
 
     /** Returns a Protobuf schema as a descriptor in base64, and any other as its text. */
     public CompletionStage<String> serializedText(int id, RequestContext caller) {
         Call call = new Call(caller);
-        return call.read(id).thenCompose(schema -> schema.getDefinition().getType() == SchemaDefinition.Type.PROTOBUF
-                ? call.compute(schema.getSerializedSize(), () -> ((ProtobufSchema) Schemas.parse(schema)).toBase64Descriptor())
-                : CompletableFuture.completedFuture(schema.getDefinition().getText()));
+        return call.read(id)
+                .thenCompose(schema -> schema.getDefinition().getType() == SchemaDefinition.Type.PROTOBUF
+                        ? call.compute(schema.getSerializedSize(), () -> ((ProtobufSchema) Schemas.parse(schema))
+                                .toBase64Descriptor())
+                        : CompletableFuture.completedFuture(
+                                schema.getDefinition().getText()));
     }
 
     /** Converts payloads to JSON. This reveals the schema's fields, so it needs the rights of {@link #getSchema}. */
-    public CompletionStage<PayloadDecoder.Response> decodePayloads(PayloadDecoder.Request request, RequestContext caller) {
+    public CompletionStage<PayloadDecoder.Response> decodePayloads(
+            PayloadDecoder.Request request, RequestContext caller) {
         Call call = new Call(caller);
         PayloadDecoder decoder = new PayloadDecoder(request.payloads());
         return call.hold(decoder.sizeBytes(), () -> call.read(request.schemaId())
-                .thenCompose(schema -> call.compute(schema.getSerializedSize(), () -> decoder.decode(Schemas.parse(schema)))));
+                .thenCompose(schema ->
+                        call.compute(schema.getSerializedSize(), () -> decoder.decode(Schemas.parse(schema)))));
     }
 
     public CompletionStage<SubjectVersion> getSubjectVersion(GetSubjectVersionRequest request, RequestContext caller) {
@@ -127,7 +147,8 @@ public final class SchemaApi {
     }
 
     /** An unknown subject or id gives an empty list. */
-    public CompletionStage<ListSubjectVersionsResponse> listSubjectVersions(ListSubjectVersionsRequest request, RequestContext caller) {
+    public CompletionStage<ListSubjectVersionsResponse> listSubjectVersions(
+            ListSubjectVersionsRequest request, RequestContext caller) {
         if (!request.getSubject().isEmpty()) {
             requireRead(caller, request.getSubject());
         }
@@ -143,7 +164,8 @@ public final class SchemaApi {
         });
     }
 
-    public CompletionStage<SchemaConfigResponse> getSchemaConfig(GetSchemaConfigRequest request, RequestContext caller) {
+    public CompletionStage<SchemaConfigResponse> getSchemaConfig(
+            GetSchemaConfigRequest request, RequestContext caller) {
         Resource scope = SchemaRequests.scope(request.getSubject());
         if (!access.allows(caller, Operation.DESCRIBE, scope)) {
             access.require(caller, Operation.DESCRIBE_CONFIGS, scope);
@@ -152,9 +174,11 @@ public final class SchemaApi {
         return new Call(caller).send(command().setGetConfig(request)).thenApply(SchemaReply::getConfig);
     }
 
-    public CompletionStage<SchemaConfigResponse> alterSchemaConfig(AlterSchemaConfigRequest request, RequestContext caller) {
+    public CompletionStage<SchemaConfigResponse> alterSchemaConfig(
+            AlterSchemaConfigRequest request, RequestContext caller) {
         Resource scope = SchemaRequests.scope(request.getSubject());
-        Map<String, Object> details = new TreeMap<>(Map.of("resetCompatibility", request.getResetCompatibility(), "resetMode", request.getResetMode()));
+        Map<String, Object> details = new TreeMap<>(
+                Map.of("resetCompatibility", request.getResetCompatibility(), "resetMode", request.getResetMode()));
         request.getConfig().getAllFields().forEach((field, value) -> details.put(field.getName(), value.toString()));
         return access.change(caller, Operation.ALTER_CONFIGS, scope, "alter-schema-config", details, () -> {
             SchemaRequests.checkScope(request.getSubject());
@@ -164,8 +188,7 @@ public final class SchemaApi {
     }
 
     private boolean mayRead(RequestContext caller, String subject) {
-        return access.allows(caller, Operation.DESCRIBE, Resource.subject(subject))
-                ;
+        return access.allows(caller, Operation.DESCRIBE, Resource.subject(subject));
     }
 
     private void requireRead(RequestContext caller, String subject) {
@@ -203,35 +226,53 @@ public final class SchemaApi {
         }
 
         <T> CompletionStage<T> compute(long bytes, Supplier<T> task) {
-            return hold(bytes, () -> CompletableFuture.supplyAsync(() -> {
-                if (coordinator.nowMillis() >= deadlineMillis) {
-                    throw new ApiError.RequestTimedOut().asException();
-                }
-                return task.get();
-            }, threads));
+            return hold(
+                    bytes,
+                    () -> CompletableFuture.supplyAsync(
+                            () -> {
+                                if (coordinator.nowMillis() >= deadlineMillis) {
+                                    throw new ApiError.RequestTimedOut().asException();
+                                }
+                                return task.get();
+                            },
+                            threads));
         }
 
         /** Reads the subject and the references, and parses a schema. It is charged until the next step has ended. */
-        <T> CompletionStage<T> parse(String subject, SchemaDefinition schema, int version, Predicate<SchemaConfig> normalize,
+        <T> CompletionStage<T> parse(
+                String subject,
+                SchemaDefinition schema,
+                int version,
+                Predicate<SchemaConfig> normalize,
                 Function<CompatibilityCheck, CompletionStage<T>> next) {
             SchemaRequests.checkDefinition(schema);
             schema.getReferencesList().forEach(reference -> requireRead(caller, reference.getSubject()));
-            var prepare = CheckSchemaRequest.newBuilder().setSubject(subject).setSchema(schema.toBuilder().clearText()).setVersion(version);
-            return hold(schema.getSerializedSize(), () -> send(command().setPrepare(prepare)).thenCompose(reply -> {
-                SchemaReply.Prepared prepared = reply.getPrepared();
-                prepared.getEntry().getDependencySubjectsList().forEach(used -> requireRead(caller, used));
-                boolean normalized = normalize.test(prepared.getRevision().getConfig());
-                Supplier<CompatibilityCheck> parser = () -> new CompatibilityCheck(prepared, schema.getText(), normalized);
-                return hold(prepared.getSerializedSize(), () -> compute(0, parser).thenCompose(next));
-            }));
+            var prepare = CheckSchemaRequest.newBuilder()
+                    .setSubject(subject)
+                    .setSchema(schema.toBuilder().clearText())
+                    .setVersion(version);
+            return hold(schema.getSerializedSize(), () -> send(command().setPrepare(prepare))
+                    .thenCompose(reply -> {
+                        SchemaReply.Prepared prepared = reply.getPrepared();
+                        prepared.getEntry().getDependencySubjectsList().forEach(used -> requireRead(caller, used));
+                        boolean normalized =
+                                normalize.test(prepared.getRevision().getConfig());
+                        Supplier<CompatibilityCheck> parser =
+                                () -> new CompatibilityCheck(prepared, schema.getText(), normalized);
+                        return hold(prepared.getSerializedSize(), () -> compute(0, parser)
+                                .thenCompose(next));
+                    }));
         }
 
         /** Starts again after a conflict. Each conflict means that another request has succeeded. */
         CompletionStage<SubjectVersion> register(RegisterSchemaRequest request) {
             // An import keeps the text that its id had in the other registry.
-            Predicate<SchemaConfig> normalize = config -> request.getNormalize() || (config.getNormalize() && request.getId() == 0);
+            Predicate<SchemaConfig> normalize =
+                    config -> request.getNormalize() || (config.getNormalize() && request.getId() == 0);
             return parse(request.getSubject(), request.getSchema(), 0, normalize, check -> attempt(request, check))
-                    .thenCompose(reply -> reply.getStale() ? register(request) : CompletableFuture.completedFuture(reply.getVersion()));
+                    .thenCompose(reply -> reply.getStale()
+                            ? register(request)
+                            : CompletableFuture.completedFuture(reply.getVersion()));
         }
 
         /** The first command claims no comparison. That suffices for an existing version, a first one or an import. */
@@ -260,13 +301,18 @@ public final class SchemaApi {
             if (ids.isEmpty()) {
                 return CompletableFuture.completedFuture(check.problems());
             }
-            return coordinator.resolveSome(ids, deadlineMillis).thenCompose(entries -> {
-                long bytes = entries.stream().mapToLong(SchemaReply.Entry::getSerializedSize).sum();
-                return compute(bytes, () -> {
-                    entries.forEach(check::compareNext);
-                    return check;
-                });
-            }).thenCompose(this::compare);
+            return coordinator
+                    .resolveSome(ids, deadlineMillis)
+                    .thenCompose(entries -> {
+                        long bytes = entries.stream()
+                                .mapToLong(SchemaReply.Entry::getSerializedSize)
+                                .sum();
+                        return compute(bytes, () -> {
+                            entries.forEach(check::compareNext);
+                            return check;
+                        });
+                    })
+                    .thenCompose(this::compare);
         }
 
         CompletionStage<ResolvedSchema> read(int id) {
@@ -277,7 +323,8 @@ public final class SchemaApi {
                 }
                 return isVisible(id, entry).thenApply(visible -> {
                     if (!visible) {
-                        throw access.deny(caller, Operation.DESCRIBE, Resource.subject("")).asException();
+                        throw access.deny(caller, Operation.DESCRIBE, Resource.subject(""))
+                                .asException();
                     }
                     entry.getDependencySubjectsList().forEach(used -> requireRead(caller, used));
                     return entry.getSchema();
@@ -290,20 +337,27 @@ public final class SchemaApi {
             var users = ListSubjectVersionsRequest.newBuilder().setId(id).setIncludeDeleted(true);
             return entry.getSubjectsList().stream().anyMatch(subject -> mayRead(caller, subject))
                     ? CompletableFuture.completedFuture(true)
-                    : hold(entry.getSerializedSize(), () -> list(users.build())).thenApply(page -> page.getVersionsCount() > 0);
+                    : hold(entry.getSerializedSize(), () -> list(users.build()))
+                            .thenApply(page -> page.getVersionsCount() > 0);
         }
 
         /** Continues to a page with a visible version, because the page token must not name a hidden subject. */
         CompletionStage<ListSubjectVersionsResponse> list(ListSubjectVersionsRequest request) {
             return send(command().setListVersions(SchemaRequests.page(request))).thenCompose(reply -> {
                 List<SubjectVersion> all = reply.getPage().getVersionsList();
-                List<SubjectVersion> visible = all.stream().filter(it -> mayRead(caller, it.getSubject())).toList();
+                List<SubjectVersion> visible = all.stream()
+                        .filter(it -> mayRead(caller, it.getSubject()))
+                        .toList();
                 boolean more = reply.getPage().getMore();
                 if (more && visible.isEmpty()) {
-                    return list(request.toBuilder().setPageToken(SchemaRequests.pageTokenAfter(all)).build());
+                    return list(request.toBuilder()
+                            .setPageToken(SchemaRequests.pageTokenAfter(all))
+                            .build());
                 }
                 return CompletableFuture.completedFuture(ListSubjectVersionsResponse.newBuilder()
-                        .addAllVersions(visible).setNextPageToken(more ? SchemaRequests.pageTokenAfter(visible) : "").build());
+                        .addAllVersions(visible)
+                        .setNextPageToken(more ? SchemaRequests.pageTokenAfter(visible) : "")
+                        .build());
             });
         }
     }

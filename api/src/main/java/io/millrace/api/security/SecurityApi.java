@@ -1,14 +1,13 @@
 package io.millrace.api.security;
-import java.util.function.IntSupplier;
-import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
+import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.SecuritySettings;
@@ -66,6 +65,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -93,7 +93,7 @@ public final class SecurityApi {
             AccessControl access,
             Supplier<SecurityMetadata> metadata,
             IntSupplier featureLevel,
- ControllerClient controller,
+            ControllerClient controller,
             RequestTimeouts timeouts,
             SecuritySettings settings,
             Function<CertificateId, Optional<Integer>> liveBrokerUsing) {

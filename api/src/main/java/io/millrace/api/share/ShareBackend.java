@@ -1,5 +1,4 @@
 package io.millrace.api.share;
-import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.api.group.GroupRequestValidator;
 import io.millrace.api.metadata.LeaderHints;
@@ -7,6 +6,7 @@ import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.node.security.quota.RateQuota;

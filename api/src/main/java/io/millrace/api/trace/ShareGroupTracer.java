@@ -1,11 +1,11 @@
 package io.millrace.api.trace;
-import io.millrace.coordinator.schema.SchemaLookup;
 
 import io.millrace.api.share.ShareBackend;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.format.ShareReply.GroupTrace;
 import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.net.ClientText;
@@ -62,7 +62,8 @@ final class ShareGroupTracer {
                 .thenCompose(groups -> findLetters(groups)
                         .thenComposeAsync(
                                 letters -> backend.schemas().run(() -> 0, lookup -> groups.stream()
-                                        .map(group -> describe(group, letters, lookup).build())
+                                        .map(group ->
+                                                describe(group, letters, lookup).build())
                                         .toList()),
                                 backend.executor()));
     }
@@ -152,7 +153,8 @@ final class ShareGroupTracer {
         } else if (letter != null) {
             return withLetter(message, letter, group.getRedrive());
         }
-        RecordFilter.Result filtered = RecordFilter.compile(group.getFilter()).scan(lookup).test(record);
+        RecordFilter.Result filtered =
+                RecordFilter.compile(group.getFilter()).scan(lookup).test(record);
         if (filtered != RecordFilter.Result.MATCH) {
             String verb = filtered == RecordFilter.Result.FAILED ? "fails on" : "excludes";
             return message.setState(State.FILTERED).setSummary("The group's current filter " + verb + " it.");

@@ -1,15 +1,15 @@
 package io.millrace.api.fetch;
-import java.util.stream.Collectors;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.coordinator.schema.SchemaResolver;
-import java.util.Map;
-import java.util.concurrent.CompletionStage;
-import java.util.Set;
-import java.util.List;
 
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.schema.SchemaSource;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
 
 /** A registry in which every subject has one schema, Avro's int with the id 1. */
 public final class FakeSchemaSource implements SchemaSource {
@@ -22,11 +22,16 @@ public final class FakeSchemaSource implements SchemaSource {
     @Override
     public CompletionStage<Map<SchemaKey, Integer>> sizes(List<SchemaKey> keys) {
         requests++;
-        return CompletableFuture.completedFuture(keys.stream().filter(key -> key.id() == 1).collect(Collectors.toMap(key -> key, key -> 5)));
+        return CompletableFuture.completedFuture(
+                keys.stream().filter(key -> key.id() == 1).collect(Collectors.toMap(key -> key, key -> 5)));
     }
 
     @Override
     public CompletionStage<Map<Integer, ResolvedSchema>> resolve(Set<Integer> ids) {
-        return CompletableFuture.completedFuture(Map.of(1, ResolvedSchema.newBuilder().setDefinition(SchemaDefinition.newBuilder().setText("\"int\"")).build()));
+        return CompletableFuture.completedFuture(Map.of(
+                1,
+                ResolvedSchema.newBuilder()
+                        .setDefinition(SchemaDefinition.newBuilder().setText("\"int\""))
+                        .build()));
     }
 }

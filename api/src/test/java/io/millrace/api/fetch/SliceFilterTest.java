@@ -1,26 +1,26 @@
 package io.millrace.api.fetch;
-import io.millrace.coordinator.schema.SchemaResolver;
-import io.millrace.protocol.record.RecordBatches;
-import java.io.ByteArrayOutputStream;
-import io.millrace.coordinator.schema.SchemaLookup;
-import java.util.function.LongFunction;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
-import io.millrace.schema.WireFormat;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.schema.WireFormat;
+import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongFunction;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SliceFilterTest {
     @Test
@@ -60,7 +60,8 @@ class SliceFilterTest {
             RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20);
             for (int i = base; i < base + batchRecords; i++) {
                 byte[] value = WireFormat.frame(i == SchemaLookup.KEYS_MAX ? 1 : i + 2, new byte[] {14});
-                assertThat(builder.tryAppend(42, null, Bytes.wrap(value), List.of())).isTrue();
+                assertThat(builder.tryAppend(42, null, Bytes.wrap(value), List.of()))
+                        .isTrue();
             }
             out.writeBytes(builder.build().toByteArray());
         }
@@ -68,15 +69,18 @@ class SliceFilterTest {
         RecordBatches.assignOffsets(bytes, 0, bytes.length, 0, 1);
         FakeSchemaSource registry = new FakeSchemaSource();
         SchemaResolver resolver = registry.newResolver();
-        LongFunction<LogSlice> read = offset -> resolver.run(() -> 0, lookup ->
-                new SliceFilter(RecordFilter.compile("json == 7").scan(lookup), offset).apply(LogSlice.of(Payload.wrap(bytes)))).join();
+        LongFunction<LogSlice> read = offset -> resolver.run(() -> 0, lookup -> new SliceFilter(
+                                RecordFilter.compile("json == 7").scan(lookup), offset)
+                        .apply(LogSlice.of(Payload.wrap(bytes))))
+                .join();
 
         LogSlice first = read.apply(0);
         LogSlice second = read.apply(first.nextOffset());
 
         first.batches().forEach(RecordBatch::validateStored);
         assertThat(first.nextOffset()).isEqualTo(SchemaLookup.KEYS_MAX);
-        assertThat(second.batches().stream().mapToInt(RecordBatch::recordCount).sum()).isOne();
+        assertThat(second.batches().stream().mapToInt(RecordBatch::recordCount).sum())
+                .isOne();
         assertThat(second.nextOffset()).isEqualTo(1_200);
         assertThat(registry.requests).isEqualTo(2);
     }

@@ -54,7 +54,8 @@ class ProduceFuzzTest {
             new ProduceValidator(topics(Map.of()), () -> BYTES_MAX / 2, BYTES_MAX, 4 * BYTES_MAX, () -> NOW_MILLIS);
 
     static TopicLookup topics(Map<String, String> settings) {
-        TopicMetadata topic = new TopicMetadata("t", 7, new UUID(0, 1), 1, List.of(List.of(1), List.of(1)), new TreeMap<>(settings));
+        TopicMetadata topic =
+                new TopicMetadata("t", 7, new UUID(0, 1), 1, List.of(List.of(1), List.of(1)), new TreeMap<>(settings));
         ClusterMetadata metadata = new ClusterMetadata(
                 Optional.of("cluster"),
                 1,

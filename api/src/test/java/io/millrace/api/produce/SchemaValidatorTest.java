@@ -1,22 +1,26 @@
 package io.millrace.api.produce;
-import io.millrace.protocol.record.RecordBatchBuilder;
-import java.util.List;
-import io.millrace.protocol.Bytes;
-import org.junit.jupiter.params.provider.ValueSource;
-import java.io.ByteArrayOutputStream;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.Map;
-import io.millrace.api.fetch.FakeSchemaSource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import io.millrace.api.fetch.FakeSchemaSource;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResult;
 import io.millrace.schema.WireFormat;
-import com.google.protobuf.ByteString;
+import java.io.ByteArrayOutputStream;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SchemaValidatorTest {
-    private static final List<byte[]> VALUES = List.of(new byte[1], WireFormat.frame(1, new byte[1]), WireFormat.frame(1, new byte[2]), WireFormat.frame(2, new byte[1]));
+    private static final List<byte[]> VALUES = List.of(
+            new byte[1],
+            WireFormat.frame(1, new byte[1]),
+            WireFormat.frame(1, new byte[2]),
+            WireFormat.frame(2, new byte[1]));
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
@@ -32,12 +36,23 @@ class SchemaValidatorTest {
         if (!plain) {
             request.setRecordBatches(ByteString.copyFrom(batches.toByteArray()));
         }
-        var validator = new ProduceValidator(ProduceFuzzTest.topics(Map.of("value.schema.validation", "payload")), () -> 1_000, 10_000, 10_000, () -> 1);
+        var validator = new ProduceValidator(
+                ProduceFuzzTest.topics(Map.of("value.schema.validation", "payload")),
+                () -> 1_000,
+                10_000,
+                10_000,
+                () -> 1);
         SchemaValidator schemas = new SchemaValidator(new FakeSchemaSource().newResolver());
 
-        var validated = schemas.run(() -> 0, rules -> validator.validate(request.build(), new ProduceValidator.Options(false, false, false, bytes -> {}, rules))).join();
+        var validated = schemas.run(
+                        () -> 0,
+                        rules -> validator.validate(
+                                request.build(), new ProduceValidator.Options(false, false, false, bytes -> {}, rules)))
+                .join();
 
-        assertThat(validated.messages().results(0, List.of())).map(ProduceResult::hasWritten).containsExactly(false, true, false, false);
+        assertThat(validated.messages().results(0, List.of()))
+                .map(ProduceResult::hasWritten)
+                .containsExactly(false, true, false, false);
         assertThat(schemas.refusals()).isEqualTo(3);
     }
 }

@@ -1,12 +1,13 @@
 package io.millrace.api.produce;
-import io.millrace.node.error.ApiError;
-import java.util.ArrayList;
-import java.util.concurrent.CompletionStage;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.CompletableFuture;
-import java.util.List;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.node.error.ApiError;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.junit.jupiter.api.Test;
 
 class WriteSequencerTest {
     private final WriteSequencer sequencer = new WriteSequencer();

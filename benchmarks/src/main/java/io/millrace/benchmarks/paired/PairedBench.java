@@ -1,21 +1,21 @@
 package io.millrace.benchmarks.paired;
-import io.millrace.benchmarks.cluster.Spread;
-import java.util.ArrayList;
-import java.nio.file.Files;
-import java.util.Locale;
-import io.millrace.benchmarks.cluster.ResultsTable;
-import io.millrace.benchmarks.cluster.BenchMain;
-import java.util.TreeMap;
-import java.util.stream.IntStream;
-import java.util.concurrent.Callable;
-import io.millrace.benchmarks.servers.MillraceCluster;
-import java.util.List;
-import java.util.Deque;
-import java.io.IOException;
-import java.util.Map;
-import java.nio.file.Path;
-import java.util.concurrent.ConcurrentLinkedDeque;
 
+import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.benchmarks.cluster.ResultsTable;
+import io.millrace.benchmarks.cluster.Spread;
+import io.millrace.benchmarks.servers.MillraceCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Option;
 
 /** A command that compares cases with their baselines, and stops its servers when the process exits. */

@@ -1,29 +1,29 @@
 package io.millrace.benchmarks.paired;
-import java.util.stream.Collectors;
-import io.millrace.benchmarks.machine.Machine;
-import io.millrace.client.common.Transport;
-import io.millrace.benchmarks.cluster.MillraceLoadClient;
-import java.util.Map;
-import io.millrace.benchmarks.servers.MillraceCluster;
-import java.util.Random;
-import picocli.CommandLine;
-import java.time.Duration;
-import java.util.stream.Stream;
-import io.millrace.cli.load.LoadGenerator;
-import java.util.function.IntFunction;
-import java.util.List;
-import io.millrace.benchmarks.cluster.BenchMain;
-import io.millrace.benchmarks.servers.ServerCluster;
-import io.millrace.benchmarks.machine.ProcessUsage;
-import java.util.stream.IntStream;
-import io.millrace.schema.Schemas;
-import io.millrace.schema.format.ParsedSchema;
-import io.millrace.benchmarks.cluster.LoadClient;
 
+import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.benchmarks.cluster.LoadClient;
+import io.millrace.benchmarks.cluster.MillraceLoadClient;
+import io.millrace.benchmarks.machine.Machine;
+import io.millrace.benchmarks.machine.ProcessUsage;
+import io.millrace.benchmarks.servers.MillraceCluster;
+import io.millrace.benchmarks.servers.ServerCluster;
+import io.millrace.cli.load.LoadGenerator;
 import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.common.Transport;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.schema.Schemas;
 import io.millrace.schema.WireFormat;
+import io.millrace.schema.format.ParsedSchema;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
 /** The command {@code bin/bench schemas}. Each level of validation has a topic with its name. */
@@ -51,7 +51,8 @@ final class SchemaBenchMain extends PairedBench {
 
     @Override
     void measure() throws Exception {
-        MillraceCluster cluster = startCluster("-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off", newDirectory());
+        MillraceCluster cluster =
+                startCluster("-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off", newDirectory());
         MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), Transport.NATIVE, true));
         int id = 0;
         for (String level : List.of("none", "id", "payload")) {
@@ -95,7 +96,9 @@ final class SchemaBenchMain extends PairedBench {
 
     private static String value(String type, Random random) {
         return type.contains("string")
-                ? random.ints(STRING_LENGTH, 'a', 'z').mapToObj(Character::toString).collect(Collectors.joining("", "\"", "\""))
+                ? random.ints(STRING_LENGTH, 'a', 'z')
+                        .mapToObj(Character::toString)
+                        .collect(Collectors.joining("", "\"", "\""))
                 : Long.toString(random.nextLong(1L << 42, 1L << 47));
     }
 

@@ -1,7 +1,7 @@
 package io.millrace.benchmarks.paired;
-import io.millrace.benchmarks.cluster.MillraceLoadClient;
-import io.millrace.benchmarks.cluster.BenchMain;
 
+import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.benchmarks.cluster.MillraceLoadClient;
 import io.millrace.benchmarks.machine.Machine;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ProcessGroup;
@@ -12,17 +12,8 @@ import io.millrace.store.ObjectStores;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Deque;
 import java.util.EnumSet;
-import java.util.List;
-import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.stream.IntStream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -48,10 +39,6 @@ final class TieredBenchMain extends PairedBench {
             description = "write, read, rebuild or readers. Default: all.")
     private Set<Case> cases = EnumSet.allOf(Case.class);
 
-    
-
-    
-
     @Option(
             names = "--megabytes",
             paramLabel = "N",
@@ -62,12 +49,6 @@ final class TieredBenchMain extends PairedBench {
             names = "--directory-store",
             description = "Keep the history in a directory. Default: in SeaweedFS, if 'weed' is on the PATH.")
     private boolean directoryStore;
-
-    
-
-    
-
-    
 
     private TieredBenchMain() {}
 
@@ -101,7 +82,6 @@ final class TieredBenchMain extends PairedBench {
             scenarios.loadTail();
             compare("rebuild", 1, "with history", "only the tail", scenarios::rebuild);
         }
-        
     }
 
     private TieredScenarios start(boolean s3, String heap) throws Exception {

@@ -1,10 +1,10 @@
 package io.millrace.benchmarks.paired;
+
+import io.millrace.benchmarks.cluster.BenchMain;
 import io.millrace.benchmarks.cluster.Driver;
 import io.millrace.benchmarks.cluster.LoadClient;
-import io.millrace.benchmarks.cluster.BenchMain;
 import io.millrace.benchmarks.cluster.MillraceLoadClient;
 import io.millrace.benchmarks.cluster.PollingThread;
-
 import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ServerCluster;

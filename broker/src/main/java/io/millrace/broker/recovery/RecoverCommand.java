@@ -1,16 +1,14 @@
 package io.millrace.broker.recovery;
-import java.util.Map;
-import java.util.TreeMap;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.tiering.ObjectKeys;
-import io.millrace.controller.metadata.TieringRules;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.millrace.broker.recovery.RecoveryPlan.Action;
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
+import io.millrace.controller.metadata.TieringRules;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.tiering.ObjectKeys;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -23,7 +21,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -190,7 +190,8 @@ final class RecoverCommand implements Callable<Integer> {
                         partition.action(),
                         partition.source().topic(),
                         partition.source().partition(),
-                        describe(partition, tiered.containsKey(partition.source().topic())));
+                        describe(
+                                partition, tiered.containsKey(partition.source().topic())));
             }
         }
         tiered.forEach((name, topic) -> out.printf(

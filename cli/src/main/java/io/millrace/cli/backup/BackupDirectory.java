@@ -1,5 +1,4 @@
 package io.millrace.cli.backup;
-import io.millrace.cli.schema.RegistrySnapshot;
 
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -7,6 +6,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.google.protobuf.Parser;
 import io.millrace.cli.backup.Manifest.RestorePoint;
 import io.millrace.cli.backup.Manifest.StoredFile;
+import io.millrace.cli.schema.RegistrySnapshot;
 import io.millrace.cli.support.CliException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Sha256;

@@ -1,19 +1,18 @@
 package io.millrace.cli.backup;
-import org.jspecify.annotations.Nullable;
-import io.millrace.protocol.TopicName;
-import io.millrace.cli.schema.RegistrySnapshot;
 
 import com.google.protobuf.CodedOutputStream;
 import io.millrace.cli.backup.Manifest.RestorePoint;
 import io.millrace.cli.backup.Manifest.SavedLog;
 import io.millrace.cli.backup.Manifest.SavedTopic;
 import io.millrace.cli.backup.Manifest.StoredFile;
+import io.millrace.cli.schema.RegistrySnapshot;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.BackupAdmin.LogBounds;
 import io.millrace.client.admin.TopicDescription;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
 import java.io.Closeable;
 import java.io.IOException;
@@ -29,6 +28,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One run of {@code backup create}. It saves the positions of all consumers first, and looks up the ends of the logs
@@ -113,7 +113,8 @@ final class BackupRun {
 
     /** Runs after the records are copied, so that it covers all their schema ids. */
     private @Nullable StoredFile saveSchemas() throws IOException {
-        boolean used = client.admin().listTopics(true).stream().anyMatch(it -> it.name().equals(TopicName.SCHEMAS));
+        boolean used = client.admin().listTopics(true).stream()
+                .anyMatch(it -> it.name().equals(TopicName.SCHEMAS));
         return used ? directory.write(RegistrySnapshot.read(client.schemas())) : null;
     }
 

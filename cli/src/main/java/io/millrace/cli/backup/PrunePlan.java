@@ -1,10 +1,10 @@
 package io.millrace.cli.backup;
-import java.util.Optional;
 
 import io.millrace.cli.backup.Manifest.StoredFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Consumer;

@@ -1,18 +1,17 @@
 package io.millrace.cli.backup;
-import io.millrace.cli.schema.SchemaImporter;
-import io.millrace.cli.schema.RegistrySnapshot;
-import org.jspecify.annotations.Nullable;
-import io.millrace.client.admin.TopicDescription;
 
 import io.millrace.cli.backup.Manifest.SavedLog;
 import io.millrace.cli.backup.Manifest.SavedTopic;
 import io.millrace.cli.backup.Manifest.StoredFile;
+import io.millrace.cli.schema.RegistrySnapshot;
+import io.millrace.cli.schema.SchemaImporter;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.RouteDescription;
+import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
@@ -33,6 +32,7 @@ import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One run of {@code backup restore}. It checks for conflicts, imports all logs, and then imports the state, because

@@ -1,11 +1,11 @@
 package io.millrace.cli.demo;
-import io.millrace.cli.schema.SchemaCodec;
-import io.millrace.client.admin.SchemaSource;
-import io.millrace.cli.support.JsonObject;
 
+import io.millrace.cli.schema.SchemaCodec;
 import io.millrace.cli.support.Json;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.SchemaSource;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
@@ -86,7 +86,16 @@ final class Shop {
 
     Map<String, Runnable> services() {
         return Map.of(
-                "checkout", this::checkOut, "reminder", this::remind, "shipping", this::ship, "billing", this::bill, "payment", this::pay);
+                "checkout",
+                this::checkOut,
+                "reminder",
+                this::remind,
+                "shipping",
+                this::ship,
+                "billing",
+                this::bill,
+                "payment",
+                this::pay);
     }
 
     boolean isOpen() {

@@ -1,5 +1,4 @@
 package io.millrace.cli.mirror;
-import org.jspecify.annotations.Nullable;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
@@ -30,6 +29,7 @@ import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.LogTruncationException;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.TopicPartition;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One session of the mirror. Its only progress is the end offset of each target partition, and each write is conditional
@@ -57,7 +57,12 @@ final class Mirror implements AutoCloseable {
 
     private long copiedRecords;
 
-    Mirror(SourceCluster source, MillraceClient target, @Nullable SchemaCopier schemas, MirrorOptions options, Console console) {
+    Mirror(
+            SourceCluster source,
+            MillraceClient target,
+            @Nullable SchemaCopier schemas,
+            MirrorOptions options,
+            Console console) {
         this.source = source;
         this.target = target;
         this.schemas = schemas;

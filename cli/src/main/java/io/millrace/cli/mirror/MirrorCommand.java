@@ -1,11 +1,11 @@
 package io.millrace.cli.mirror;
-import java.net.URI;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
+import java.net.URI;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import org.apache.kafka.common.KafkaException;

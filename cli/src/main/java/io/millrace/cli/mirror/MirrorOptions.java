@@ -1,7 +1,7 @@
 package io.millrace.cli.mirror;
-import java.net.URI;
 
 import io.millrace.client.admin.Admin;
+import java.net.URI;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -57,12 +57,13 @@ final class MirrorOptions {
     boolean ignoreTimestamps;
 
     @Option(names = "--schema-registry", paramLabel = "URL", description = "Also copy this registry, with its ids.")
-    @Nullable
-    URI registry;
+    @Nullable URI registry;
 
-    @Option(names = "--registry-credentials", paramLabel = "FILE", description = "File with USER:PASSWORD for --schema-registry.")
-    @Nullable
-    Path registryCredentials;
+    @Option(
+            names = "--registry-credentials",
+            paramLabel = "FILE",
+            description = "File with USER:PASSWORD for --schema-registry.")
+    @Nullable Path registryCredentials;
 
     @Option(names = "--subjects", paramLabel = "REGEX", description = "Subjects to copy. Default: all.")
     Pattern subjects = Pattern.compile(".*");

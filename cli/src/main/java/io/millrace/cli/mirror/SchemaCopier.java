@@ -1,13 +1,14 @@
 package io.millrace.cli.mirror;
-import io.millrace.cli.support.Secrets;
-import io.millrace.cli.support.CliException;
-import java.net.URI;
-import java.time.Duration;
-import java.util.function.Consumer;
+
 import io.millrace.cli.schema.SchemaImporter;
-import java.nio.file.Path;
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.Secrets;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SchemaVersion;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.function.Consumer;
 
 /** The part of the mirror that follows a schema registry. Not thread-safe. */
 final class SchemaCopier {

@@ -1,35 +1,37 @@
 package io.millrace.cli.mirror;
-import java.util.Map;
-import java.io.IOException;
-import java.net.URI;
-import java.util.List;
-import java.util.Objects;
-import java.time.Duration;
-import java.util.concurrent.TimeoutException;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import java.util.function.Predicate;
-import java.util.Set;
-import io.millrace.client.admin.SchemaSource;
-import java.util.TreeSet;
-import java.util.ArrayList;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.io.InputStream;
-import java.util.Base64;
-import java.util.concurrent.ExecutionException;
-import io.millrace.client.admin.SchemaVersion;
-import org.jspecify.annotations.Nullable;
-import io.millrace.cli.support.CliException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.FutureTask;
-import java.util.HashMap;
-import io.millrace.cli.schema.RegistrySnapshot;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import java.util.concurrent.ForkJoinPool;
-import java.net.URLEncoder;
-import java.net.http.HttpRequest;
-import java.net.http.HttpClient;
+
 import static java.net.http.HttpResponse.BodyHandlers.ofInputStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.cli.schema.RegistrySnapshot;
+import io.millrace.cli.support.CliException;
+import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.SchemaVersion;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Read-only access to a registry with Confluent's REST API. It downloads each version once. Not thread-safe. */
 final class SourceRegistry {
@@ -46,7 +48,8 @@ final class SourceRegistry {
 
     private record Download(int id, SchemaSource schema, int sizeBytes) {}
 
-    private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final HttpClient http =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final HttpRequest.Builder request = HttpRequest.newBuilder();
     private final String url;
     private final Duration timeout;
@@ -87,7 +90,8 @@ final class SourceRegistry {
                 }
                 current.put(path, found);
                 boolean deleted = !live.contains(number.asText());
-                var version = new SchemaVersion(subject, number.asInt(), found.id(), found.schema().type(), deleted);
+                var version = new SchemaVersion(
+                        subject, number.asInt(), found.id(), found.schema().type(), deleted);
                 snapshot.versions().add(version);
                 snapshot.schemas().put(found.id(), found.schema());
             }
@@ -108,10 +112,14 @@ final class SourceRegistry {
         List<SchemaSource.Reference> references = new ArrayList<>();
         for (JsonNode it : json.path("references")) {
             references.add(new SchemaSource.Reference(
-                    it.path("name").asText(), it.path("subject").asText(), it.path("version").asInt()));
+                    it.path("name").asText(),
+                    it.path("subject").asText(),
+                    it.path("version").asInt()));
         }
-        var schema = new SchemaSource(SchemaSource.Type.valueOf(type), json.path("schema").asText(), references);
-        return new Download(json.path("id").asInt(), schema, 512 + json.toString().length());
+        var schema = new SchemaSource(
+                SchemaSource.Type.valueOf(type), json.path("schema").asText(), references);
+        return new Download(
+                json.path("id").asInt(), schema, 512 + json.toString().length());
     }
 
     private Map<String, String> settings(String path) {
@@ -133,7 +141,8 @@ final class SourceRegistry {
     private JsonNode get(String path) {
         String failed = "cannot read " + url + path + ": ";
         try {
-            var response = http.send(request.uri(URI.create(url + path)).timeout(timeout).build(), ofInputStream());
+            var response = http.send(
+                    request.uri(URI.create(url + path)).timeout(timeout).build(), ofInputStream());
             int status = response.statusCode();
             try (InputStream in = response.body()) {
                 FutureTask<byte[]> reading = new FutureTask<>(() -> in.readNBytes(RESPONSE_BYTES_MAX + 1));

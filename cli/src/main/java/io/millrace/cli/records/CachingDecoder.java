@@ -1,20 +1,21 @@
 package io.millrace.cli.records;
-import java.util.LinkedHashMap;
-import io.millrace.cli.support.CliException;
-import io.millrace.client.common.MillraceException;
-import java.util.HashSet;
-import java.util.function.IntFunction;
-import java.util.Set;
-import io.millrace.protocol.Bytes;
+
 import io.millrace.cli.schema.SchemaCodec;
-import org.jspecify.annotations.Nullable;
-import java.util.function.Consumer;
-import java.util.Map;
+import io.millrace.cli.support.CliException;
 import io.millrace.client.admin.SchemaAdmin;
-import java.util.Optional;
-import java.util.function.LongSupplier;
-import java.util.List;
+import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.Bytes;
 import io.millrace.schema.WireFormat;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A decoder that loads schemas on demand. It warns only about the first failure. Not thread-safe.

@@ -1,5 +1,4 @@
 package io.millrace.cli.records;
-import picocli.CommandLine.Mixin;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.ClientCommand;
@@ -17,6 +16,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -113,7 +113,8 @@ public final class DeadLetterCommands extends CommandGroup {
             return table.toString();
         }
 
-        private static void write(JsonGenerator out, List<DeadLetter> letters, RecordDecoder decoder) throws IOException {
+        private static void write(JsonGenerator out, List<DeadLetter> letters, RecordDecoder decoder)
+                throws IOException {
             out.writeStartObject();
             Json.writeObjects(out, "deadLetters", letters, letter -> {
                 out.writeNumberField("partition", letter.record().partition());

@@ -1,6 +1,4 @@
 package io.millrace.cli.records;
-import java.util.Optional;
-import picocli.CommandLine.Mixin;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
@@ -20,11 +18,13 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -95,7 +95,8 @@ public final class MessageCommands extends CommandGroup {
                                     new TopicPartition(topic, number.orElseThrow()), Objects.requireNonNull(offset));
             // Truncated data is not decoded, because a part of a Protobuf message can look complete.
             RecordDecoder all = raw.decoder(client, console);
-            RecordDecoder decoder = data -> data != null && data.size() >= TRACED_BYTES_MAX ? Optional.empty() : all.decode(data);
+            RecordDecoder decoder =
+                    data -> data != null && data.size() >= TRACED_BYTES_MAX ? Optional.empty() : all.decode(data);
             if (json) {
                 console.print(Json.line(out -> write(out, trace, decoder)));
             } else {
@@ -120,7 +121,10 @@ public final class MessageCommands extends CommandGroup {
                 .row("Timestamp:", Instant.ofEpochMilli(record.timestampMillis()))
                 .row("Raft term:", message.term())
                 .row("Key:", preview(decoder.display(record.key())))
-                .row("Value:", preview(decoder.display(record.value())) + " (" + Text.count(message.valueBytes(), "byte", "bytes") + ")")
+                .row(
+                        "Value:",
+                        preview(decoder.display(record.value())) + " ("
+                                + Text.count(message.valueBytes(), "byte", "bytes") + ")")
                 .row("Replicas:", replicas)
                 .row("Transaction:", words(message.transaction()));
         Table groups = new Table("GROUP", "TYPE", "STATE");

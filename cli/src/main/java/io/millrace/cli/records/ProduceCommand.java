@@ -1,7 +1,6 @@
 package io.millrace.cli.records;
-import io.millrace.client.admin.SchemaAdmin;
-import io.millrace.cli.schema.SchemaCodec;
 
+import io.millrace.cli.schema.SchemaCodec;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
@@ -12,6 +11,7 @@ import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.Text;
 import io.millrace.cli.support.TopicArgument;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.SchemaAdmin;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -108,7 +108,10 @@ public final class ProduceCommand implements Callable<Integer> {
                     + " as printed by 'log dump' and 'consume --format json'.")
     private boolean fromJson;
 
-    @Option(names = "--schema", paramLabel = "SUBJECT", description = "Encode JSON values with the latest schema of this subject.")
+    @Option(
+            names = "--schema",
+            paramLabel = "SUBJECT",
+            description = "Encode JSON values with the latest schema of this subject.")
     private @Nullable String subject;
 
     @Option(names = "--message", paramLabel = "NAME", description = "Protobuf message of --schema. Default: the first.")

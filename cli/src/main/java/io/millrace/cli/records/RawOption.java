@@ -1,6 +1,7 @@
 package io.millrace.cli.records;
-import io.millrace.client.MillraceClient;
+
 import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
 import picocli.CommandLine.Option;
 
 /** The {@code --raw} option of the commands that print records. */

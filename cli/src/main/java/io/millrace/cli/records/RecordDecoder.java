@@ -1,6 +1,7 @@
 package io.millrace.cli.records;
-import java.util.Optional;
+
 import io.millrace.protocol.Bytes;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** The conversion of keys and values to JSON for display. */

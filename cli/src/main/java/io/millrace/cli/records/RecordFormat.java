@@ -1,6 +1,4 @@
 package io.millrace.cli.records;
-import java.util.Optional;
-import io.millrace.schema.WireFormat;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
@@ -10,6 +8,7 @@ import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.schema.WireFormat;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -19,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** An output format of {@code millrace consume}. */
@@ -150,7 +150,8 @@ interface RecordFormat {
         }
     }
 
-    private static void writeJson(JsonGenerator json, String topic, int partition, StoredRecord record, RecordDecoder decoder)
+    private static void writeJson(
+            JsonGenerator json, String topic, int partition, StoredRecord record, RecordDecoder decoder)
             throws IOException {
         json.writeStartObject();
         json.writeStringField("topic", topic);
@@ -162,7 +163,8 @@ interface RecordFormat {
     }
 
     /** Writes the content of a record as fields of the current JSON object. */
-    static void writeContent(JsonGenerator json, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers, RecordDecoder decoder)
+    static void writeContent(
+            JsonGenerator json, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers, RecordDecoder decoder)
             throws IOException {
         writeJson(json, "key", key, decoder);
         writeJson(json, "value", value, decoder);
@@ -182,7 +184,8 @@ interface RecordFormat {
      * Writes valid UTF-8 as text. Other bytes are written in Base64 under a different field name, so that the two
      * cannot be confused.
      */
-    static void writeJson(JsonGenerator json, String name, @Nullable Bytes bytes, RecordDecoder decoder) throws IOException {
+    static void writeJson(JsonGenerator json, String name, @Nullable Bytes bytes, RecordDecoder decoder)
+            throws IOException {
         // The original bytes follow the decoded form, so that 'produce --from-json' writes an exact copy.
         Optional<String> decoded = decoder.decode(bytes);
         if (decoded.isPresent()) {

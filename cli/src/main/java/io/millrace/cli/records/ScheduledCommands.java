@@ -111,7 +111,9 @@ public final class ScheduledCommands extends CommandGroup {
                     json
                             ? Json.line(out -> write(out, found, decoder))
                             : table(List.of(found))
-                                    + found.record().map(it -> text(it, decoder)).orElse(""));
+                                    + found.record()
+                                            .map(it -> text(it, decoder))
+                                            .orElse(""));
         }
 
         private static String text(ProducerRecord record, RecordDecoder decoder) {

@@ -1,11 +1,12 @@
 package io.millrace.cli.schema;
-import java.util.TreeMap;
-import java.util.Objects;
-import java.util.List;
-import io.millrace.client.admin.SchemaVersion;
+
 import io.millrace.client.admin.SchemaAdmin;
 import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.SchemaVersion;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
 
 /**
  * The contents of a schema registry. Backups store it as JSON, so the names of all nested components are a format.
@@ -19,8 +20,10 @@ public record RegistrySnapshot(
         var snapshot = new RegistrySnapshot(registry.list("", true), new TreeMap<>(), new TreeMap<>());
         snapshot.settings.put("", registry.settings("").configured());
         for (SchemaVersion version : snapshot.versions) {
-            snapshot.schemas.computeIfAbsent(version.id(), id -> registry.schema(id).source());
-            snapshot.settings.computeIfAbsent(version.subject(), name -> registry.settings(name).configured());
+            snapshot.schemas.computeIfAbsent(
+                    version.id(), id -> registry.schema(id).source());
+            snapshot.settings.computeIfAbsent(
+                    version.subject(), name -> registry.settings(name).configured());
         }
         return snapshot;
     }

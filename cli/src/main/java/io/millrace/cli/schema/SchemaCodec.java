@@ -1,16 +1,17 @@
 package io.millrace.cli.schema;
-import io.millrace.cli.support.Text;
-import java.util.function.Supplier;
+
 import io.millrace.cli.support.CliException;
-import io.millrace.schema.format.ParsedSchema;
-import io.millrace.protocol.Bytes;
+import io.millrace.cli.support.Text;
 import io.millrace.client.admin.SchemaAdmin;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import io.millrace.schema.WireFormat;
-import io.millrace.schema.Schemas;
-import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.schema.Schemas;
+import io.millrace.schema.WireFormat;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.ParsedSchema;
+import io.millrace.schema.format.SchemaException;
+import java.util.function.Supplier;
 
 /** A converter between JSON and the records of one schema. Thread-safe. Throws {@link CliException} for bad data. */
 public final class SchemaCodec {

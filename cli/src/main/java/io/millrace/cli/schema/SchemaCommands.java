@@ -1,29 +1,30 @@
 package io.millrace.cli.schema;
+
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ExitStatus;
+import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
-import io.millrace.cli.support.ExitStatus;
-import java.io.InputStream;
-import io.millrace.client.admin.SchemaAdmin;
-import io.millrace.cli.support.CommandGroup;
-import java.nio.charset.StandardCharsets;
-import io.millrace.cli.support.ClientCommand;
-import java.util.Map;
-import io.millrace.cli.support.CliException;
-import java.util.LinkedHashMap;
-import io.millrace.client.admin.SchemaSource;
 import io.millrace.client.MillraceClient;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-import java.io.IOException;
-import java.util.ArrayList;
-import io.millrace.cli.support.JsonObject;
-import io.millrace.cli.support.Console;
-import java.io.FileInputStream;
+import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.SchemaSource;
 import io.millrace.schema.Schemas;
-import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Command;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** The {@code millrace schema} commands. */
 @Command(
@@ -157,7 +158,8 @@ public final class SchemaCommands extends CommandGroup {
                 throw usageError("select the schema either with SUBJECT or with --id");
             }
             var found = id == 0 ? client.schemas().version(subject, parseVersion(version)) : null;
-            var schema = client.schemas().schema(found == null ? id : found.id()).source();
+            var schema =
+                    client.schemas().schema(found == null ? id : found.id()).source();
             JsonObject object = found == null ? JsonObject.of("id", id) : JsonObject.of(found);
             print(object.withAll(schema), schema.text().stripTrailing() + "\n");
         }
@@ -176,7 +178,10 @@ public final class SchemaCommands extends CommandGroup {
         }
     }
 
-    @Command(name = "check", mixinStandardHelpOptions = true, description = "Test whether a schema is compatible with a subject, without registering it.",
+    @Command(
+            name = "check",
+            mixinStandardHelpOptions = true,
+            description = "Test whether a schema is compatible with a subject, without registering it.",
             footer = {"", "Exit status: 0 compatible, 3 incompatible, 1 could not check, 2 usage error."})
     static final class Check extends FileCommand implements CommandLine.IExitCodeGenerator {
         private List<String> problems = List.of();

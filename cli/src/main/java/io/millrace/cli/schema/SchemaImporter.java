@@ -1,19 +1,20 @@
 package io.millrace.cli.schema;
-import java.util.HashMap;
-import java.util.Set;
-import io.millrace.cli.support.Text;
-import java.util.Collections;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.TreeMap;
-import io.millrace.client.common.MillraceException;
-import java.util.HashSet;
-import java.util.List;
-import io.millrace.client.admin.SchemaVersion;
-import io.millrace.client.admin.SchemaSource;
+
 import io.millrace.cli.support.CliException;
-import java.util.Map;
+import io.millrace.cli.support.Text;
 import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.common.MillraceException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 
 /**
  * A writer of another registry's contents, with their ids and versions. A subject is in the mode IMPORT only while it
@@ -58,7 +59,9 @@ public final class SchemaImporter {
         try {
             ordered.forEach(version -> register(version, source.schemaOf(version)));
             Collections.reverse(ordered); // A version cannot be deleted before those that refer to it.
-            ordered.stream().filter(it -> !existing.getOrDefault(new Key(it), it).deleted()).forEach(this::copyDeletion);
+            ordered.stream()
+                    .filter(it -> !existing.getOrDefault(new Key(it), it).deleted())
+                    .forEach(this::copyDeletion);
         } finally {
             opened.forEach((subject, mode) -> target.alterSettings(subject, mode, List.of(MODE), true));
             opened.clear();

@@ -134,7 +134,7 @@ public final class AclCommands extends CommandGroup {
             }
             if (needed.isEmpty()) {
                 throw usageError("--producer applies only to --topic, --subject and --transactional-id, and --consumer"
- + " only to --topic, --subject and --group");
+                        + " only to --topic, --subject and --group");
             }
             return needed;
         }

@@ -1,12 +1,13 @@
 package io.millrace.cli.backup;
-import java.util.OptionalLong;
-import org.junit.jupiter.api.Test;
-import java.util.List;
-import java.util.OptionalInt;
-import java.util.Optional;
-import io.millrace.client.admin.TopicDescription;
 
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.admin.TopicDescription;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import org.junit.jupiter.api.Test;
 
 class RestoreRunTest {
     @Test

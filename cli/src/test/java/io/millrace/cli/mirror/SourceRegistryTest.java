@@ -1,14 +1,16 @@
 package io.millrace.cli.mirror;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
 import io.millrace.cli.support.CliException;
-import java.net.InetAddress;
-import java.time.Duration;
-import org.junit.jupiter.api.Test;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import com.sun.net.httpserver.HttpServer;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 @Timeout(30)
 class SourceRegistryTest {

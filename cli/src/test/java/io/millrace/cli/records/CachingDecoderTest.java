@@ -1,18 +1,20 @@
 package io.millrace.cli.records;
-import io.millrace.schema.WireFormat;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import java.util.ArrayList;
 import io.millrace.protocol.Bytes;
+import io.millrace.schema.WireFormat;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import io.millrace.client.common.ErrorCode;
-import io.millrace.client.admin.SchemaSource;
 import java.util.stream.IntStream;
-import io.millrace.client.admin.SchemaAdmin;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
 
 class CachingDecoderTest {
     private final List<Integer> lookups = new ArrayList<>();

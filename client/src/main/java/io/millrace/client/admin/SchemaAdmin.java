@@ -1,7 +1,8 @@
 package io.millrace.client.admin;
-import java.util.Map;
-import java.util.List;
+
 import io.millrace.client.common.MillraceException;
+import java.util.List;
+import java.util.Map;
 
 /**
  * A client of the schema registry, without a cache. Thread-safe. The methods block, and throw a

@@ -1,4 +1,5 @@
 package io.millrace.client.admin;
+
 import java.util.List;
 
 /**

@@ -13,8 +13,12 @@ import java.util.Objects;
  * @param brokerDefaults the values of the settings whose default is in the broker's configuration
  */
 public record TieringRules(int featureLevel, boolean hasStore, Map<Setting<?>, Long> brokerDefaults) {
-    private static final List<String> UNKNOWN_AT_LEVEL_1 =
-            List.of(TopicSetting.REMOTE_UPLOAD_INTERVAL_MS.name(), TopicSetting.REMOTE_RESTORE_SOURCE.name(), TopicSetting.KEY_SCHEMA_VALIDATION.name(), TopicSetting.VALUE_SCHEMA_VALIDATION.name(), TopicSetting.SCHEMA_VALIDATION_SUBJECTS.name());
+    private static final List<String> UNKNOWN_AT_LEVEL_1 = List.of(
+            TopicSetting.REMOTE_UPLOAD_INTERVAL_MS.name(),
+            TopicSetting.REMOTE_RESTORE_SOURCE.name(),
+            TopicSetting.KEY_SCHEMA_VALIDATION.name(),
+            TopicSetting.VALUE_SCHEMA_VALIDATION.name(),
+            TopicSetting.SCHEMA_VALIDATION_SUBJECTS.name());
 
     /** Returns whether a topic is tiered, without parsing all of its settings. */
     public static boolean isTiered(TopicMetadata topic) {
@@ -47,9 +51,10 @@ public record TieringRules(int featureLevel, boolean hasStore, Map<Setting<?>, L
         TopicSettings settings = TopicSettings.of(overrides);
         if (featureLevel < FeatureRange.TIERED_STORAGE
                 && (settings.isTiered() || UNKNOWN_AT_LEVEL_1.stream().anyMatch(overrides::containsKey))) {
-            throw new IllegalArgumentException("the settings of tiered storage and schema validation need feature level "
-                    + FeatureRange.TIERED_STORAGE + ", but the cluster has level " + featureLevel
-                    + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'");
+            throw new IllegalArgumentException(
+                    "the settings of tiered storage and schema validation need feature level "
+                            + FeatureRange.TIERED_STORAGE + ", but the cluster has level " + featureLevel
+                            + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'");
         }
         if (settings.isTiered()) {
             if (!wasTiered && !hasStore) {

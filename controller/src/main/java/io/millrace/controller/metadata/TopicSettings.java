@@ -92,6 +92,7 @@ public final class TopicSettings {
 
     /** The parsed overrides, and the timestamp limits that follow from message.timestamp.difference.max.ms. */
     private final SettingValues values;
+
     private final boolean validatesSchemas;
 
     private TopicSettings(Map<String, String> overrides) {
@@ -103,7 +104,8 @@ public final class TopicSettings {
         }
         this.values = TopicSetting.CATALOG.parse(all);
         this.written = Map.copyOf(overrides);
-        this.validatesSchemas = !values.isDefault(TopicSetting.KEY_SCHEMA_VALIDATION) || !values.isDefault(TopicSetting.VALUE_SCHEMA_VALIDATION);
+        this.validatesSchemas = !values.isDefault(TopicSetting.KEY_SCHEMA_VALIDATION)
+                || !values.isDefault(TopicSetting.VALUE_SCHEMA_VALIDATION);
     }
 
     /**

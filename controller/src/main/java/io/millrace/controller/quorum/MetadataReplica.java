@@ -1,12 +1,9 @@
 package io.millrace.controller.quorum;
-import java.util.HashMap;
-import java.util.Map;
-import io.millrace.partition.raft.message.ReadOutcome;
-import akka.actor.typed.DispatcherSelector;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -19,6 +16,7 @@ import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.LogClosedException;
 import io.millrace.partition.raft.log.LogCorruption;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Role;
@@ -37,7 +35,9 @@ import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -365,8 +365,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 || event instanceof RaftEvent.CaughtUp
                 || event instanceof RaftEvent.MembersInSync
                 || event instanceof RaftEvent.InSyncSetChanged
-                || event instanceof RaftEvent.MembershipCommitted
-                )) {
+                || event instanceof RaftEvent.MembershipCommitted)) {
             // The events listed above concern uncommitted entries or members, which this replica does not use.
             throw new IllegalStateException("Unhandled Raft event: " + event);
         }

@@ -1,5 +1,4 @@
 package io.millrace.coordinator.filter;
-import io.millrace.coordinator.schema.SchemaLookup;
 
 import com.google.protobuf.ByteString;
 import com.google.re2j.Pattern;
@@ -8,6 +7,7 @@ import dev.cel.runtime.CelEvaluationException;
 import dev.cel.runtime.CelLateFunctionBindings;
 import dev.cel.runtime.CelRuntime.CelFunctionBinding;
 import io.millrace.coordinator.filter.RecordFilter.Result;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.Collection;
 import java.util.Map;

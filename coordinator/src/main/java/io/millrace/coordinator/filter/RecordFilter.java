@@ -1,8 +1,7 @@
 package io.millrace.coordinator.filter;
-import io.millrace.coordinator.schema.SchemaLookup;
 
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.record.StoredRecord;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;

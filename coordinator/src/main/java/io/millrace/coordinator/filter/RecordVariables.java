@@ -1,9 +1,4 @@
 package io.millrace.coordinator.filter;
-import io.millrace.schema.format.ParsedSchema;
-import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.schema.format.Budget;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.WireFormat;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
@@ -12,9 +7,14 @@ import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.google.protobuf.NullValue;
 import com.google.protobuf.util.Timestamps;
 import dev.cel.runtime.CelVariableResolver;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.schema.WireFormat;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.ParsedSchema;
+import io.millrace.schema.format.SchemaException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

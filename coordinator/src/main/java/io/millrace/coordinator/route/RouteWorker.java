@@ -1,6 +1,4 @@
 package io.millrace.coordinator.route;
-import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.FilterScan;
@@ -11,6 +9,8 @@ import io.millrace.coordinator.route.state.RouteCounts;
 import io.millrace.coordinator.route.state.RouteEffect;
 import io.millrace.coordinator.route.state.RouteRecords;
 import io.millrace.coordinator.route.state.StepResult;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.DeadLetterTopics;
 import io.millrace.coordinator.transfer.BackgroundAccess;
@@ -127,16 +127,17 @@ public final class RouteWorker {
                 access.quotas().fetch().bytesPerSecond(owner),
                 access.quotas().produce().bytesPerSecond(owner));
         CompletionStage<Selected> scanned = reader.read(
-                source,
-                step.progress().getNextOffset(),
-                SCAN_RECORDS_MAX,
-                (int) Math.min(rate, WriteId.BATCH_BYTES_MAX),
-                SCAN_WAIT_MILLIS,
-                read -> schemas.run(read::heapBytes, lookup -> producer.rules(step.route().getTargetId())
-                        .filter(rules -> !read.topicDeleted())
-                        .map(rules -> select(step, read, rules, lookup))
-                        .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0))))
-.thenCompose(selected -> selected);
+                        source,
+                        step.progress().getNextOffset(),
+                        SCAN_RECORDS_MAX,
+                        (int) Math.min(rate, WriteId.BATCH_BYTES_MAX),
+                        SCAN_WAIT_MILLIS,
+                        read -> schemas.run(read::heapBytes, lookup -> producer.rules(
+                                        step.route().getTargetId())
+                                .filter(rules -> !read.topicDeleted())
+                                .map(rules -> select(step, read, rules, lookup))
+                                .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0))))
+                .thenCompose(selected -> selected);
         return scanned.thenCompose(it -> charge(step, it.readBytes(), it.writeBytes())
                 .thenCompose(admitted -> admitted ? CompletableFuture.completedFuture(it.result()) : measure(source)));
     }

@@ -1,20 +1,22 @@
 package io.millrace.coordinator.schema;
-import io.millrace.coordinator.format.SchemaReply;
-import java.util.concurrent.ConcurrentHashMap;
+
 import com.google.protobuf.Parser;
-import io.millrace.coordinator.runtime.KeyedRecord;
-import io.millrace.coordinator.schema.state.SchemaStateMachine;
-import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.format.SchemaCommand;
-import io.millrace.coordinator.runtime.CoordinatorStateMachine;
-import java.util.Set;
-import io.millrace.coordinator.runtime.RecordCodec;
-import io.millrace.protocol.TopicName;
-import io.millrace.node.error.ApiError;
+import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.StoredSchemaRecord;
+import io.millrace.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.coordinator.schema.state.SchemaStateMachine;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.TopicName;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** The definition of the schema registry for the coordinator runtime. Thread-safe. */
-public final class SchemaCoordinator implements CoordinatorType<SchemaCommand, KeyedRecord<StoredSchemaRecord>, SchemaReply> {
+public final class SchemaCoordinator
+        implements CoordinatorType<SchemaCommand, KeyedRecord<StoredSchemaRecord>, SchemaReply> {
     private final long bytesMax;
     private final Set<SchemaStateMachine> loaded = ConcurrentHashMap.newKeySet();
 
@@ -67,7 +69,8 @@ public final class SchemaCoordinator implements CoordinatorType<SchemaCommand, K
     }
 
     @Override
-    public void onUnloaded(CoordinatorStateMachine<SchemaCommand, KeyedRecord<StoredSchemaRecord>, SchemaReply> machine) {
+    public void onUnloaded(
+            CoordinatorStateMachine<SchemaCommand, KeyedRecord<StoredSchemaRecord>, SchemaReply> machine) {
         loaded.remove((SchemaStateMachine) machine);
     }
 }

@@ -1,36 +1,37 @@
 package io.millrace.coordinator.schema;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.SchemaCommand;
+import io.millrace.coordinator.format.SchemaReply;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.CoordinatorClient;
+import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
+import io.millrace.coordinator.schema.state.SchemaStateMachine;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.ResolvedSchema;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.function.Function;
-import java.util.concurrent.CompletionException;
-import java.util.List;
-import java.util.concurrent.CompletionStage;
-import io.millrace.node.capacity.Owner;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
-import io.millrace.node.routing.PartitionGateway;
-import java.util.Map;
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.coordinator.format.SchemaReply;
-import java.util.Optional;
-import io.millrace.node.error.ApiError;
-import io.millrace.coordinator.runtime.CoordinatorClient;
-import java.util.function.LongFunction;
-import io.millrace.node.error.ApiException;
-import java.util.HashMap;
-import io.millrace.coordinator.format.SchemaCommand;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.coordinator.schema.state.SchemaStateMachine;
-import io.millrace.node.error.SchemaErrorCode;
-import io.millrace.controller.metadata.FeatureRange;
-import java.util.Set;
-import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.protocol.TopicName;
-import io.millrace.controller.metadata.ClusterMetadata;
 import org.jspecify.annotations.Nullable;
-import io.millrace.protocol.v1.ResolvedSchema;
-import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 
 /** A client of the schema coordinator, on any broker. Its stages fail with an {@code ApiException}. Thread-safe. */
 public final class SchemaCoordinatorClient implements SchemaSource {
@@ -48,9 +49,13 @@ public final class SchemaCoordinatorClient implements SchemaSource {
     private @Nullable CompletableFuture<TopicMetadata> creation;
 
     /** @param latestMetadata a linearizable read, with a timeout in milliseconds */
-    public SchemaCoordinatorClient(Supplier<ClusterMetadata> metadata, LongFunction<CompletionStage<ClusterMetadata>> latestMetadata,
-            PartitionGateway gateway, ControllerClient controller) {
-        this.coordinator = new CoordinatorClient<>(TopicName.SCHEMAS, SchemaReply.parser(), metadata, gateway, controller);
+    public SchemaCoordinatorClient(
+            Supplier<ClusterMetadata> metadata,
+            LongFunction<CompletionStage<ClusterMetadata>> latestMetadata,
+            PartitionGateway gateway,
+            ControllerClient controller) {
+        this.coordinator =
+                new CoordinatorClient<>(TopicName.SCHEMAS, SchemaReply.parser(), metadata, gateway, controller);
         this.metadata = metadata;
         this.latestMetadata = latestMetadata;
         this.gateway = gateway;
@@ -70,7 +75,8 @@ public final class SchemaCoordinatorClient implements SchemaSource {
     @Override
     public CompletionStage<Map<SchemaKey, Integer>> sizes(List<SchemaKey> keys) {
         SchemaCommand.Builder command = SchemaCommand.newBuilder();
-        keys.forEach(key -> command.getProbeBuilder().addKeysBuilder().setId(key.id()).setSubject(key.subject()));
+        keys.forEach(key ->
+                command.getProbeBuilder().addKeysBuilder().setId(key.id()).setSubject(key.subject()));
         return read(deadlineMillis -> send(command.build(), Owner.NONE, deadlineMillis))
                 .thenApply(reply -> IntStream.range(0, keys.size())
                         .filter(i -> reply.getProbed().getSizes(i) > 0)
@@ -84,15 +90,21 @@ public final class SchemaCoordinatorClient implements SchemaSource {
                 .thenCompose(untilDeadline)
                 .exceptionally(thrown -> {
                     String cause = ApiException.unwrap(thrown) instanceof ApiException known
-                            ? known.error().describe().message() : thrown.toString();
-                    throw new ApiError.CoordinatorUnavailable("cannot read the schema registry: " + cause).asException();
+                            ? known.error().describe().message()
+                            : thrown.toString();
+                    throw new ApiError.CoordinatorUnavailable("cannot read the schema registry: " + cause)
+                            .asException();
                 });
     }
 
-    private CompletionStage<Map<Integer, ResolvedSchema>> resolveInto(Map<Integer, ResolvedSchema> found, List<Integer> ids, long deadlineMillis) {
+    private CompletionStage<Map<Integer, ResolvedSchema>> resolveInto(
+            Map<Integer, ResolvedSchema> found, List<Integer> ids, long deadlineMillis) {
         if (ids.isEmpty()) {
             return CompletableFuture.completedFuture(found);
-        } else if (found.values().stream().mapToLong(ResolvedSchema::getSerializedSize).sum() > RESOLVED_BYTES_MAX) {
+        } else if (found.values().stream()
+                        .mapToLong(ResolvedSchema::getSerializedSize)
+                        .sum()
+                > RESOLVED_BYTES_MAX) {
             throw new ApiError.Overloaded("one request uses too many large schemas", RESOLVED_BYTES_MAX).asException();
         }
         return resolveSome(ids, deadlineMillis).thenCompose(entries -> {
@@ -107,23 +119,27 @@ public final class SchemaCoordinatorClient implements SchemaSource {
 
     /** Returns the results for as many of the first ids as fit into one reply, and at least one. */
     public CompletionStage<List<SchemaReply.Entry>> resolveSome(List<Integer> ids, long deadlineMillis) {
-        var resolve = SchemaCommand.Resolve.newBuilder().addAllIds(ids.subList(0, Math.min(ids.size(), IDS_PER_COMMAND)));
+        var resolve =
+                SchemaCommand.Resolve.newBuilder().addAllIds(ids.subList(0, Math.min(ids.size(), IDS_PER_COMMAND)));
         return send(SchemaCommand.newBuilder().setResolve(resolve).build(), Owner.NONE, deadlineMillis)
                 .thenApply(reply -> reply.getResolved().getEntriesList());
     }
 
     /** Sends a command. Only a registration or a change of settings creates the internal topic. */
     public CompletionStage<SchemaReply> send(SchemaCommand command, Owner caller, long deadlineMillis) {
-        CommandKind kind = switch (command.getTypeCase()) {
-            case REGISTER -> CommandKind.IDEMPOTENT_WRITE;
-            case DELETE, ALTER_CONFIG -> CommandKind.WRITE;
-            default -> CommandKind.READ;
-        };
+        CommandKind kind =
+                switch (command.getTypeCase()) {
+                    case REGISTER -> CommandKind.IDEMPOTENT_WRITE;
+                    case DELETE, ALTER_CONFIG -> CommandKind.WRITE;
+                    default -> CommandKind.READ;
+                };
         Tenant tenant = Tenant.current();
         return findTopic(command.hasRegister() || command.hasAlterConfig(), deadlineMillis)
                 .thenCompose(topic -> topic.isPresent()
-                        ? tenant.call(() -> coordinator.as(caller).send(topic.get(), 0, command, kind, 0, deadlineMillis))
-                        : CompletableFuture.completedFuture(new SchemaStateMachine(0).handle(command, 0).reply()))
+                        ? tenant.call(
+                                () -> coordinator.as(caller).send(topic.get(), 0, command, kind, 0, deadlineMillis))
+                        : CompletableFuture.completedFuture(
+                                new SchemaStateMachine(0).handle(command, 0).reply()))
                 .thenApply(reply -> {
                     if (reply.hasRejected()) {
                         throw CommonMessages.decode(reply.getRejected()).asException();
@@ -156,9 +172,12 @@ public final class SchemaCoordinatorClient implements SchemaSource {
     /** Concurrent callers share one request, which also succeeds if another broker creates the topic first. */
     private synchronized CompletionStage<TopicMetadata> createTopic() {
         if (creation == null || creation.isDone()) {
-            creation = coordinator.ensureTopic(1, TIMEOUT_MILLIS)
-                    .exceptionallyCompose(thrown -> latestMetadata.apply(TIMEOUT_MILLIS).thenApply(latest ->
-                            latest.topic(TopicName.SCHEMAS).orElseThrow(() -> new CompletionException(ApiException.unwrap(thrown)))))
+            creation = coordinator
+                    .ensureTopic(1, TIMEOUT_MILLIS)
+                    .exceptionallyCompose(
+                            thrown -> latestMetadata.apply(TIMEOUT_MILLIS).thenApply(latest -> latest.topic(
+                                            TopicName.SCHEMAS)
+                                    .orElseThrow(() -> new CompletionException(ApiException.unwrap(thrown)))))
                     .toCompletableFuture();
         }
         return creation;

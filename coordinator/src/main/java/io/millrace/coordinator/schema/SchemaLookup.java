@@ -1,14 +1,14 @@
 package io.millrace.coordinator.schema;
-import java.util.HashMap;
-import java.util.ArrayList;
-import java.util.Optional;
-import io.millrace.schema.format.ParsedSchema;
-import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import java.util.function.Function;
 
 import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
+import io.millrace.schema.format.ParsedSchema;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The schemas of one read or write; see {@link SchemaResolver#run}. It keeps what it has found, so an eviction from the

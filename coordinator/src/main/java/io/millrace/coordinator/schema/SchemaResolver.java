@@ -1,32 +1,32 @@
 package io.millrace.coordinator.schema;
-import java.util.Objects;
-import java.util.HashMap;
-import io.millrace.partition.dispatch.FairExecutor;
-import io.millrace.partition.dispatch.Tenant;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.HashSet;
-import io.millrace.node.error.ApiException;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.schema.format.ParsedSchema;
-import java.time.Duration;
-import java.util.List;
-import java.util.Optional;
-import io.millrace.node.error.ApiError;
-import java.util.concurrent.CompletionStage;
-import io.millrace.node.capacity.WorkBacklog;
-import java.util.concurrent.Executor;
-import java.util.Set;
-import java.util.function.Function;
-import java.util.Map;
-import java.util.function.LongSupplier;
 
 import io.millrace.coordinator.schema.SchemaLookup.Entry;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
 import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
+import io.millrace.node.capacity.WorkBacklog;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.partition.dispatch.FairExecutor;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.schema.Schemas;
+import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
 
 /**
  * A broker's cache of parsed schemas, and of their registrations under subjects. Thread-safe.
@@ -50,14 +50,19 @@ public final class SchemaResolver {
     private final SchemaSource source;
     private final Executor threads;
     private final long cacheBytesMax;
-    private final WorkBacklog waiting = new WorkBacklog("schema_wait_bytes", Runtime.getRuntime().maxMemory() / 16);
+    private final WorkBacklog waiting =
+            new WorkBacklog("schema_wait_bytes", Runtime.getRuntime().maxMemory() / 16);
     private final WorkBacklog loading = new WorkBacklog("schema_load_bytes", SchemaLookup.BYTES_MAX);
     private final Map<SchemaKey, CompletableFuture<?>> inFlight = new HashMap<>();
     private final Map<SchemaKey, Entry> cache = new LinkedHashMap<>(16, 0.75f, true);
     private long cacheBytes;
 
     public SchemaResolver(SchemaSource source) {
-        this(source, new FairExecutor("schema-resolver", Math.max(2, Runtime.getRuntime().availableProcessors())), CACHE_BYTES_MAX);
+        this(
+                source,
+                new FairExecutor(
+                        "schema-resolver", Math.max(2, Runtime.getRuntime().availableProcessors())),
+                CACHE_BYTES_MAX);
     }
 
     public SchemaResolver(SchemaSource source, Executor threads, long cacheBytesMax) {
@@ -89,7 +94,8 @@ public final class SchemaResolver {
         return run(heldBytes, operation, new SchemaLookup(this::cached, LOADS_MAX));
     }
 
-    private <T> CompletableFuture<T> run(LongSupplier heldBytes, Function<SchemaLookup, T> operation, SchemaLookup lookup) {
+    private <T> CompletableFuture<T> run(
+            LongSupplier heldBytes, Function<SchemaLookup, T> operation, SchemaLookup lookup) {
         try {
             T result = operation.apply(lookup);
             if (!lookup.hasPending()) {
@@ -102,8 +108,8 @@ public final class SchemaResolver {
         }
         List<SchemaKey> keys = lookup.pending();
         Executor executor = Tenant.current().on(threads);
-        return waiting.track(heldBytes.getAsLong() + (long) ENTRY_BYTES * keys.size(), OVERLOADED, () -> share(keys, executor)
-                        
+        return waiting.track(heldBytes.getAsLong() + (long) ENTRY_BYTES * keys.size(), OVERLOADED, () -> share(
+                                keys, executor)
                         .thenApplyAsync(loaded -> run(heldBytes, operation, lookup.complete(loaded)), executor))
                 .thenCompose(result -> result)
                 .toCompletableFuture();
@@ -119,7 +125,8 @@ public final class SchemaResolver {
         for (int from = 0; from < all.size(); from += SchemaLookup.KEYS_MAX) {
             List<SchemaKey> keys = all.subList(from, Math.min(all.size(), from + SchemaLookup.KEYS_MAX));
             done = done.thenComposeAsync(previous -> source.sizes(keys), threads)
-                    .thenAccept(sizes -> keys.stream().filter(key -> !sizes.containsKey(key)).forEach(this::evict));
+                    .thenAccept(sizes ->
+                            keys.stream().filter(key -> !sizes.containsKey(key)).forEach(this::evict));
         }
     }
 
@@ -132,8 +139,11 @@ public final class SchemaResolver {
      * the ids that they did not find are requested again.
      */
     private synchronized CompletionStage<Map<SchemaKey, Entry>> share(List<SchemaKey> keys, Executor executor) {
-        CompletableFuture<Map<SchemaKey, Entry>> result = CompletableFuture.allOf(
-                        keys.stream().map(inFlight::get).filter(Objects::nonNull).distinct().toArray(CompletableFuture<?>[]::new))
+        CompletableFuture<Map<SchemaKey, Entry>> result = CompletableFuture.allOf(keys.stream()
+                        .map(inFlight::get)
+                        .filter(Objects::nonNull)
+                        .distinct()
+                        .toArray(CompletableFuture<?>[]::new))
                 .thenComposeAsync(done -> load(keys, executor), executor);
         if (keys.stream().noneMatch(inFlight::containsKey)) { // otherwise, waits could form a chain
             keys.forEach(key -> inFlight.put(key, result));
@@ -152,27 +162,32 @@ public final class SchemaResolver {
         if (missing.isEmpty()) {
             return CompletableFuture.completedFuture(found);
         }
-        return source.sizes(missing).thenComposeAsync(sizes -> {
-            Set<Integer> ids = new HashSet<>();
-            long bytes = 0;
-            for (SchemaKey key : missing) {
-                Integer size = sizes.get(key);
-                if (size == null) {
-                    found.put(key, Entry.UNKNOWN);
-                } else if (!key.isSchema()) {
-                    found.put(key, add(key, new Entry(Status.REGISTERED, null, 0)));
-                } else if (bytes < SchemaLookup.BYTES_MAX) {
-                    ids.add(key.id());
-                    bytes += size;
-                }
-            }
-            return ids.isEmpty()
-                    ? CompletableFuture.completedFuture(found)
-                    : loading.track(bytes, OVERLOADED, () -> source.resolve(ids).thenApplyAsync(texts -> parseInto(found, ids, texts), executor));
-        }, executor);
+        return source.sizes(missing)
+                .thenComposeAsync(
+                        sizes -> {
+                            Set<Integer> ids = new HashSet<>();
+                            long bytes = 0;
+                            for (SchemaKey key : missing) {
+                                Integer size = sizes.get(key);
+                                if (size == null) {
+                                    found.put(key, Entry.UNKNOWN);
+                                } else if (!key.isSchema()) {
+                                    found.put(key, add(key, new Entry(Status.REGISTERED, null, 0)));
+                                } else if (bytes < SchemaLookup.BYTES_MAX) {
+                                    ids.add(key.id());
+                                    bytes += size;
+                                }
+                            }
+                            return ids.isEmpty()
+                                    ? CompletableFuture.completedFuture(found)
+                                    : loading.track(bytes, OVERLOADED, () -> source.resolve(ids)
+                                            .thenApplyAsync(texts -> parseInto(found, ids, texts), executor));
+                        },
+                        executor);
     }
 
-    private Map<SchemaKey, Entry> parseInto(Map<SchemaKey, Entry> found, Set<Integer> ids, Map<Integer, ResolvedSchema> texts) {
+    private Map<SchemaKey, Entry> parseInto(
+            Map<SchemaKey, Entry> found, Set<Integer> ids, Map<Integer, ResolvedSchema> texts) {
         for (int id : ids) {
             SchemaKey key = new SchemaKey(id, "");
             ResolvedSchema text = texts.get(id);
@@ -188,8 +203,6 @@ public final class SchemaResolver {
             return new Entry(Status.REGISTERED, null, 0); // Another release has accepted it.
         }
     }
-
-    
 
     private synchronized Optional<Entry> cached(SchemaKey key) {
         return Optional.ofNullable(cache.get(key));

@@ -1,10 +1,10 @@
 package io.millrace.coordinator.schema;
-import java.util.Map;
-import java.util.Set;
-import java.util.List;
-import java.util.concurrent.CompletionStage;
 
 import io.millrace.protocol.v1.ResolvedSchema;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
 
 /**
  * The registry, as {@link SchemaResolver} sees it. A result includes every change that was acknowledged before the

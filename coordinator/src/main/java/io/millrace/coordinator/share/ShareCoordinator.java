@@ -1,5 +1,4 @@
 package io.millrace.coordinator.share;
-import io.millrace.coordinator.schema.SchemaResolver;
 
 import com.google.protobuf.Parser;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -11,6 +10,7 @@ import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.coordinator.share.state.ShareMessages;

@@ -1,11 +1,11 @@
 package io.millrace.coordinator.share;
-import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.coordinator.schema.SchemaResolver;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareResult;
@@ -48,7 +48,12 @@ public final class ShareScanner {
     private final BackgroundAccess access;
     private final LongConsumer onFilterFailures;
 
-    ShareScanner(TopicResolver topics, PartitionReader reader, SchemaResolver schemas, BackgroundAccess access, LongConsumer onFilterFailures) {
+    ShareScanner(
+            TopicResolver topics,
+            PartitionReader reader,
+            SchemaResolver schemas,
+            BackgroundAccess access,
+            LongConsumer onFilterFailures) {
         this.topics = topics;
         this.reader = reader;
         this.schemas = schemas;
@@ -108,7 +113,9 @@ public final class ShareScanner {
                         READ_BYTES,
                         waitMillis,
                         // While the records wait for their schemas, they keep their batches in memory.
-                        read -> schemas.run(() -> READ_BYTES + read.heapBytes(), lookup -> new Step(select(scan, topic, read, lookup), read.endOffset())))
+                        read -> schemas.run(
+                                () -> READ_BYTES + read.heapBytes(),
+                                lookup -> new Step(select(scan, topic, read, lookup), read.endOffset())))
                 .thenCompose(step -> step)
                 .thenCompose(step -> {
                     ShareResult.Scanned first = step.scanned();
@@ -155,7 +162,8 @@ public final class ShareScanner {
         return new ShareResult.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
     }
 
-    private ShareResult.Scanned select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read, SchemaLookup lookup) {
+    private ShareResult.Scanned select(
+            ShareEffect.Scan scan, TopicMetadata topic, ReadResult read, SchemaLookup lookup) {
         FilterScan filter = RecordFilter.compile(scan.filter()).scan(lookup);
         List<StoredShareMessage> messages = new ArrayList<>();
         long next = read.nextOffset();

@@ -1,10 +1,10 @@
 package io.millrace.coordinator.filter;
-import io.millrace.coordinator.schema.SchemaLookup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.coordinator.filter.RecordFilter.Result;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.protocol.Bytes;
@@ -30,7 +30,8 @@ class RecordFilterTest {
                 new Header("region", Bytes.utf8("eu")),
                 new Header("trace-id", null));
         return RecordFilter.compile(expression)
-                .scan(SchemaLookup.none()).test(new StoredRecord(0, 86_400_000, Bytes.utf8("order-7"), Bytes.utf8(value), headers));
+                .scan(SchemaLookup.none())
+                .test(new StoredRecord(0, 86_400_000, Bytes.utf8("order-7"), Bytes.utf8(value), headers));
     }
 
     @ParameterizedTest
@@ -70,7 +71,9 @@ class RecordFilterTest {
     @Test
     void tombstoneWithoutKeyHasNullVariables() {
         StoredRecord record = new StoredRecord(0, -1, null, null, List.of());
-        assertThat(RecordFilter.compile("key == null && json == null").scan(SchemaLookup.none()).test(record))
+        assertThat(RecordFilter.compile("key == null && json == null")
+                        .scan(SchemaLookup.none())
+                        .test(record))
                 .isEqualTo(Result.MATCH);
     }
 

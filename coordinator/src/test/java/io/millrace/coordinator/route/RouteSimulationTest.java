@@ -1,5 +1,4 @@
 package io.millrace.coordinator.route;
-import io.millrace.coordinator.schema.SchemaLookup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -15,6 +14,7 @@ import io.millrace.coordinator.route.state.RouteStateMachine;
 import io.millrace.coordinator.route.state.StepResult;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.simulation.RuntimeBug;
 import io.millrace.coordinator.simulation.SimulatedCoordinator;
@@ -217,7 +217,8 @@ class RouteSimulationTest {
                     int from = (int) step.progress().getNextOffset();
                     int to = Math.min(RECORDS, from + random.nextInt(8));
                     ReadResult read = new ReadResult(source.subList(from, to), List.of(), to, 0, RECORDS, false);
-                    respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true), SchemaLookup.none())
+                    respond.accept(RouteWorker.select(
+                                    step, read, new TargetRules(targetPartitions, 1_000, true), SchemaLookup.none())
                             .result());
                 }
                 case COPY ->

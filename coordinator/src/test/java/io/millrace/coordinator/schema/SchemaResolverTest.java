@@ -1,21 +1,21 @@
 package io.millrace.coordinator.schema;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
-import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
-import java.util.HashMap;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Test;
-import io.millrace.schema.format.ParsedSchema;
-import java.util.Set;
-import java.util.Map;
-import java.util.concurrent.CompletionStage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.schema.format.ParsedSchema;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 
 class SchemaResolverTest {
     private final Map<Integer, ResolvedSchema> registered = new HashMap<>();
@@ -28,7 +28,8 @@ class SchemaResolverTest {
         @Override
         public CompletionStage<Map<SchemaKey, Integer>> sizes(List<SchemaKey> keys) {
             requests++;
-            Map<SchemaKey, Integer> sizes = keys.stream().filter(key -> registered.containsKey(key.id()))
+            Map<SchemaKey, Integer> sizes = keys.stream()
+                    .filter(key -> registered.containsKey(key.id()))
                     .collect(Collectors.toMap(key -> key, key -> reportedBytes));
             return response.thenApply(sent -> sizes);
         }
@@ -68,7 +69,9 @@ class SchemaResolverTest {
         response = CompletableFuture.failedFuture(new ApiError.CoordinatorUnavailable("down").asException());
         resolver.refresh();
         assertThat(resolve(1).join()).containsKey(1);
-        assertThat(resolve(2).handle((found, thrown) -> ((ApiException) ApiException.unwrap(thrown)).error()).join())
+        assertThat(resolve(2)
+                        .handle((found, thrown) -> ((ApiException) ApiException.unwrap(thrown)).error())
+                        .join())
                 .isInstanceOf(ApiError.CoordinatorUnavailable.class);
 
         response = CompletableFuture.completedFuture(true);
@@ -82,13 +85,19 @@ class SchemaResolverTest {
     void callMayNeedMoreThanTheCacheHoldsButNotMoreThanItsLimit() {
         IntStream.rangeClosed(1, 30).forEach(this::register);
         reportedBytes = SchemaLookup.BYTES_MAX / 20 + 1;
-        assertThat(resolver.resolve(registered.keySet()).toCompletableFuture().join()).hasSize(20);
+        assertThat(resolver.resolve(registered.keySet()).toCompletableFuture().join())
+                .hasSize(20);
         response = new CompletableFuture<>();
-        assertThat(registered.keySet().stream().filter(id -> resolve(id).isDone())).hasSizeBetween(1, 7);
+        assertThat(registered.keySet().stream().filter(id -> resolve(id).isDone()))
+                .hasSizeBetween(1, 7);
     }
 
     private void register(int id) {
-        registered.put(id, ResolvedSchema.newBuilder().setDefinition(SchemaDefinition.newBuilder().setText("\"int\"")).build());
+        registered.put(
+                id,
+                ResolvedSchema.newBuilder()
+                        .setDefinition(SchemaDefinition.newBuilder().setText("\"int\""))
+                        .build());
     }
 
     private CompletableFuture<Map<Integer, ParsedSchema>> resolve(int id) {

@@ -1,9 +1,9 @@
 package io.millrace.node.error;
-import io.millrace.partition.net.ClientText;
 
 import static io.millrace.partition.net.ClientText.escape;
 
 import com.google.rpc.Code;
+import io.millrace.partition.net.ClientText;
 import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.partition.serialization.SerialName;
 import io.millrace.protocol.ClusterIdHeader;
@@ -962,11 +962,12 @@ public sealed interface ApiError {
 
         @Override
         public ErrorDescription describe() {
-            Code status = switch (code) {
-                case 409, 42205, 42206 -> Code.FAILED_PRECONDITION;
-                case 50001 -> Code.DATA_LOSS;
-                default -> code / 100 == 404 ? Code.NOT_FOUND : Code.INVALID_ARGUMENT;
-            };
+            Code status =
+                    switch (code) {
+                        case 409, 42205, 42206 -> Code.FAILED_PRECONDITION;
+                        case 50001 -> Code.DATA_LOSS;
+                        default -> code / 100 == 404 ? Code.NOT_FOUND : Code.INVALID_ARGUMENT;
+                    };
             return error(status, ErrorReason.SCHEMA_ERROR, ClientText.escape(problem, PROBLEM_LENGTH_MAX))
                     .with("code", code);
         }

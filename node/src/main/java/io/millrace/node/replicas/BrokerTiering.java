@@ -1,5 +1,4 @@
 package io.millrace.node.replicas;
-import io.millrace.store.ObjectStore;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TieringRules;
@@ -17,6 +16,7 @@ import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.store.ObjectStore;
 import io.millrace.store.ObjectStores;
 import io.millrace.tiering.ObjectKeys;
 import io.millrace.tiering.RemoteManifest;
@@ -211,7 +211,8 @@ public final class BrokerTiering implements AutoCloseable {
 
         boolean isInUse = hasTieredTopics();
         checking.startIfDue(monotonicMillis, CHECK_INTERVAL_MILLIS, () -> storage()
-                .inBackground(() -> check.run(clusterId.get(), metadata.brokers().keySet(), liveBrokers, isInUse)));
+                .inBackground(
+                        () -> check.run(clusterId.get(), metadata.brokers().keySet(), liveBrokers, isInUse)));
         if (metadata.controllerId().equals(OptionalInt.of(settings.brokerId()))) {
             // An upload that was in flight can complete after the first collection.
             boolean repeats = collecting.endedMillis < lastDeletionMillis + 3 * RETRY_MILLIS;

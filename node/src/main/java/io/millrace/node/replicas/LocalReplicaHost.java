@@ -1,8 +1,8 @@
 package io.millrace.node.replicas;
-import akka.actor.typed.DispatcherSelector;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.controller.liveness.BrokerLiveness;
@@ -102,7 +102,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         this.tiering = tiering;
         this.messaging = PeerMessaging.of(parent.getSystem());
         ReplicaContext context = contextFor.apply(this);
-        this.metadataReplica = parent.spawn(metadataHost(context), "metadata", DispatcherSelector.fromConfig(ReplicaContext.METADATA_DISPATCHER));
+        this.metadataReplica = parent.spawn(
+                metadataHost(context), "metadata", DispatcherSelector.fromConfig(ReplicaContext.METADATA_DISPATCHER));
         this.sharding = new ReplicaSharding(parent.getSystem(), settings.brokerId(), id -> behaviorOf(id, context));
         messaging.registerAll(
                 SERVICE,
@@ -178,7 +179,10 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                     .map(ActorRef::<ReplicaMessage>unsafeUpcast)
                     .or(() -> directory
                             .cluster()
-                            .map(cluster -> host.spawn(metadataBehavior(id, cluster.identity(), context), "replica", DispatcherSelector.sameAsParent())))
+                            .map(cluster -> host.spawn(
+                                    metadataBehavior(id, cluster.identity(), context),
+                                    "replica",
+                                    DispatcherSelector.sameAsParent())))
                     .ifPresent(replica -> replica.tell(message));
             return Behaviors.same();
         });

@@ -1,13 +1,13 @@
 package io.millrace.node.replicas;
-import java.util.Optional;
-import io.millrace.node.config.SettingsLoader;
-import java.util.Map;
-import java.util.List;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.node.config.SettingsLoader;
 import io.millrace.store.ObjectStores;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;

@@ -90,8 +90,10 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     private ActorRef<ReplicaMessage> start() {
         startedMillis = monotonicMillis.getAsLong();
         ActorRef<ReplicaMessage> started = getContext()
-                .spawnAnonymous(replicaFactory.apply(
-                        new InstanceContext(reopenAfter, getContext().getSelf().narrow())), DispatcherSelector.sameAsParent());
+                .spawnAnonymous(
+                        replicaFactory.apply(new InstanceContext(
+                                reopenAfter, getContext().getSelf().narrow())),
+                        DispatcherSelector.sameAsParent());
         getContext().watch(started);
         if (reassignment != null) {
             started.tell(reassignment);

@@ -1,18 +1,19 @@
 package io.millrace.schema.avro;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
-import java.util.Optional;
-import java.util.Objects;
+
+import io.millrace.schema.format.Budget;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Deque;
-import java.util.ArrayDeque;
 import java.util.IdentityHashMap;
-import java.util.ArrayList;
-import java.util.Set;
 import java.util.List;
-import io.millrace.schema.format.Budget;
-import org.apache.avro.SchemaCompatibility;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.avro.Schema;
+import org.apache.avro.SchemaCompatibility;
 
 /**
  * One check of Avro's schema resolution rules. {@link SchemaCompatibility} decides on names, promotions, enums and fixed
@@ -45,7 +46,8 @@ final class AvroCompatibility {
 
     private void add(Schema reader, Schema writer, Supplier<String> location) {
         budget.spend(PAIR_COST);
-        if (visited.computeIfAbsent(reader, key -> Collections.newSetFromMap(new IdentityHashMap<>(1))).add(writer)) {
+        if (visited.computeIfAbsent(reader, key -> Collections.newSetFromMap(new IdentityHashMap<>(1)))
+                .add(writer)) {
             pending.add(new Pair(reader, writer, location));
         }
     }
@@ -57,7 +59,9 @@ final class AvroCompatibility {
             Optional.ofNullable(reader.getIndexNamed(writer.getFullName()))
                     .map(reader.getTypes()::get)
                     .filter(branch -> matches(branch, writer))
-                    .or(() -> reader.getTypes().stream().filter(branch -> matches(branch, writer)).findFirst())
+                    .or(() -> reader.getTypes().stream()
+                            .filter(branch -> matches(branch, writer))
+                            .findFirst())
                     .ifPresentOrElse(
                             branch -> add(branch, writer, location),
                             () -> report(location, "MISSING_UNION_BRANCH", "the reader lacks " + writer.getFullName()));
@@ -69,7 +73,9 @@ final class AvroCompatibility {
                 case RECORD -> reader.getFields().forEach(field -> compareField(reader, field, writer));
                 case ARRAY -> add(reader.getElementType(), writer.getElementType(), location);
                 case MAP -> add(reader.getValueType(), writer.getValueType(), location);
-                case ENUM, FIXED -> check(reader, writer).forEach(found -> report(location, found.getType().name(), found.getMessage()));
+                case ENUM, FIXED ->
+                    check(reader, writer)
+                            .forEach(found -> report(location, found.getType().name(), found.getMessage()));
                 default -> {}
             }
         }
@@ -96,8 +102,10 @@ final class AvroCompatibility {
     private boolean matches(Schema reader, Schema writer) {
         budget.spend(10);
         if (reader.getType() != writer.getType()) {
-            return isPrimitive(reader) && isPrimitive(writer)
-                    && check(Schema.create(reader.getType()), Schema.create(writer.getType())).isEmpty();
+            return isPrimitive(reader)
+                    && isPrimitive(writer)
+                    && check(Schema.create(reader.getType()), Schema.create(writer.getType()))
+                            .isEmpty();
         }
         if (!reader.getName().equals(writer.getName())) {
             budget.spend(10L * reader.getAliases().size());
@@ -108,9 +116,13 @@ final class AvroCompatibility {
     private List<SchemaCompatibility.Incompatibility> check(Schema reader, Schema writer) {
         budget.spend(PAIR_COST);
         if (reader.getType() == Schema.Type.ENUM) {
-            budget.spend((100L + reader.getEnumSymbols().size()) * writer.getEnumSymbols().size() / 4);
+            budget.spend((100L + reader.getEnumSymbols().size())
+                    * writer.getEnumSymbols().size()
+                    / 4);
         }
-        return SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getResult().getIncompatibilities();
+        return SchemaCompatibility.checkReaderWriterCompatibility(reader, writer)
+                .getResult()
+                .getIncompatibilities();
     }
 
     private static boolean isPrimitive(Schema type) {

@@ -1,20 +1,21 @@
 package io.millrace.schema.avro;
-import java.nio.ByteOrder;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.util.Base64;
-import java.util.Arrays;
-import java.util.List;
-import java.math.BigInteger;
-import java.math.BigDecimal;
-import org.jspecify.annotations.Nullable;
-import io.millrace.protocol.Bytes;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
+
+import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.google.protobuf.UnsafeByteOperations;
+import io.millrace.protocol.Bytes;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.SchemaException;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.List;
 import org.apache.avro.LogicalTypes;
 import org.apache.avro.Schema;
-import com.fasterxml.jackson.core.io.JsonStringEncoder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A single pass over an untrusted Avro payload that validates it and can print it as JSON. Unlike Avro's readers, it

@@ -1,21 +1,22 @@
 package io.millrace.schema.avro;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.util.Base64;
-import java.util.Arrays;
-import java.util.Set;
-import java.util.Map;
-import java.util.List;
-import java.math.RoundingMode;
-import java.math.BigDecimal;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.JsonTrees;
 import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import org.apache.avro.io.BinaryData;
-import org.apache.avro.util.internal.Accessor;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.apache.avro.LogicalTypes;
 import org.apache.avro.Schema;
-import com.fasterxml.jackson.databind.JsonNode;
+import org.apache.avro.io.BinaryData;
+import org.apache.avro.util.internal.Accessor;
 
 /** A converter of plain JSON to one Avro payload. A union takes the first branch that accepts the value. */
 final class AvroEncoder {
@@ -38,9 +39,11 @@ final class AvroEncoder {
 
     static void checkDefaults(Iterable<Schema> types, Budget budget) {
         for (Schema type : types) {
-            for (Schema.Field field : type.getType() == Schema.Type.RECORD ? type.getFields() : List.<Schema.Field>of()) {
+            for (Schema.Field field :
+                    type.getType() == Schema.Type.RECORD ? type.getFields() : List.<Schema.Field>of()) {
                 if (field.hasDefaultValue()) {
-                    new AvroEncoder(budget).value(field.schema(), Accessor.defaultValue(field), new Location(field.name(), 0, true));
+                    new AvroEncoder(budget)
+                            .value(field.schema(), Accessor.defaultValue(field), new Location(field.name(), 0, true));
                 }
             }
         }
@@ -130,7 +133,10 @@ final class AvroEncoder {
             if (given == null && !field.hasDefaultValue()) {
                 throw invalid(at.child(field.name(), false), "it is missing and has no default");
             }
-            value(field.schema(), given == null ? Accessor.defaultValue(field) : given, at.child(field.name(), given == null));
+            value(
+                    field.schema(),
+                    given == null ? Accessor.defaultValue(field) : given,
+                    at.child(field.name(), given == null));
         }
     }
 
@@ -169,8 +175,11 @@ final class AvroEncoder {
             throw invalid(at, "the scale or size of the decimal type is too large");
         }
         BigDecimal scaled = value.decimalValue().setScale(type.getScale(), RoundingMode.DOWN);
-        if (!value.isNumber() || scaled.compareTo(value.decimalValue()) != 0 || scaled.precision() > type.getPrecision()) {
-            throw invalid(at, "expected a number with precision " + type.getPrecision() + " and scale " + type.getScale());
+        if (!value.isNumber()
+                || scaled.compareTo(value.decimalValue()) != 0
+                || scaled.precision() > type.getPrecision()) {
+            throw invalid(
+                    at, "expected a number with precision " + type.getPrecision() + " and scale " + type.getScale());
         }
         byte[] digits = scaled.unscaledValue().toByteArray();
         byte[] padded = new byte[Math.max(fixedSize, digits.length)];

@@ -1,18 +1,16 @@
 package io.millrace.schema.avro;
-import java.util.List;
 
-import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.JsonTrees;
 import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-
+import java.util.List;
 import org.apache.avro.Schema;
 
 /** An Avro schema. It uses the named types of its dependencies by their full names. */
 public final class AvroSchema implements ParsedSchema {
-    
 
     private final ResolvedSchema source;
     private final List<Schema> imported;
@@ -21,7 +19,7 @@ public final class AvroSchema implements ParsedSchema {
     private AvroSchema(ResolvedSchema source, String text) {
         this.source = source;
         var names = new NamedTypes();
-        
+
         try {
             source.getDependenciesList().stream()
                     .map(ResolvedSchema.Dependency::getText)
@@ -44,7 +42,9 @@ public final class AvroSchema implements ParsedSchema {
     @SuppressWarnings("deprecation") // No other method prints references as names.
     public String canonicalText(boolean normalize) {
         String text = schema.toString(imported, false);
-        return normalize ? new AvroSchema(source, JsonTrees.sorted(JsonTrees.readSchema(text))).canonicalText(false) : text;
+        return normalize
+                ? new AvroSchema(source, JsonTrees.sorted(JsonTrees.readSchema(text))).canonicalText(false)
+                : text;
     }
 
     @Override

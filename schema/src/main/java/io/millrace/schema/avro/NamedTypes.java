@@ -1,15 +1,15 @@
 package io.millrace.schema.avro;
-import org.jspecify.annotations.Nullable;
-import io.millrace.schema.format.JsonTrees;
-import java.util.Map;
-import io.millrace.schema.format.SchemaException;
-import java.util.HashMap;
-import java.util.Set;
-import java.util.HashSet;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.schema.format.JsonTrees;
+import io.millrace.schema.format.SchemaException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
 import org.apache.avro.ParseContext;
 import org.apache.avro.Schema;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The symbol table of Avro's parser for a schema and its dependencies. It requires a definition before each use, as the
@@ -48,7 +48,9 @@ final class NamedTypes extends ParseContext {
             }
             Schema placeholder = placeholders.get(type.getFullName());
             if (placeholder != null) {
-                placeholder.setFields(type.getFields().stream().map(field -> new Schema.Field(field, field.schema())).toList());
+                placeholder.setFields(type.getFields().stream()
+                        .map(field -> new Schema.Field(field, field.schema()))
+                        .toList());
                 type.getAliases().forEach(alias -> placeholder.addAlias(alias, ""));
             }
         }
@@ -62,7 +64,11 @@ final class NamedTypes extends ParseContext {
 
     /** Avro copies a namespace into every name and alias in it. */
     private static void checkNames(JsonNode json) {
-        if (json.has("type") && Math.max(json.path("name").asText().length(), json.path("namespace").asText().length()) > NAME_LENGTH_MAX) {
+        if (json.has("type")
+                && Math.max(
+                                json.path("name").asText().length(),
+                                json.path("namespace").asText().length())
+                        > NAME_LENGTH_MAX) {
             throw new SchemaException("a name or namespace has more than " + NAME_LENGTH_MAX + " characters");
         }
         json.forEach(NamedTypes::checkNames);
@@ -77,7 +83,8 @@ final class NamedTypes extends ParseContext {
             case RECORD -> {
                 if (checked.add(type.getFullName()) || !type.hasFields()) {
                     if (type != getNamedSchema(type.getFullName())) {
-                        throw new SchemaException("the type " + type.getFullName() + " is undefined; define it first, or add a reference");
+                        throw new SchemaException("the type " + type.getFullName()
+                                + " is undefined; define it first, or add a reference");
                     }
                     type.getFields().forEach(field -> checkDefinedBeforeUse(field.schema()));
                 }

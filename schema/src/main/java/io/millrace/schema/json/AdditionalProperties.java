@@ -1,20 +1,19 @@
 package io.millrace.schema.json;
-import java.util.Set;
-import com.networknt.schema.Keyword;
-import java.util.HashSet;
-import com.networknt.schema.ValidationMessage;
-import com.networknt.schema.SchemaLocation;
-import java.util.List;
-import com.networknt.schema.JsonSchema;
-import com.networknt.schema.JsonNodePath;
-import com.networknt.schema.AbstractJsonValidator;
-import java.util.Map;
-import com.fasterxml.jackson.databind.node.BooleanNode;
-import com.networknt.schema.ExecutionContext;
 
 import com.fasterxml.jackson.databind.JsonNode;
-
+import com.fasterxml.jackson.databind.node.BooleanNode;
+import com.networknt.schema.AbstractJsonValidator;
+import com.networknt.schema.ExecutionContext;
+import com.networknt.schema.JsonNodePath;
+import com.networknt.schema.JsonSchema;
+import com.networknt.schema.Keyword;
+import com.networknt.schema.SchemaLocation;
+import com.networknt.schema.ValidationMessage;
 import com.networknt.schema.regex.RegularExpression;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 
 /** The keyword {@code additionalProperties}. networknt's own accepts every property whose name starts with "#". */
 final class AdditionalProperties extends AbstractJsonValidator {
@@ -22,12 +21,16 @@ final class AdditionalProperties extends AbstractJsonValidator {
     private final JsonNode declared;
     private final List<RegularExpression> patterns;
 
-    AdditionalProperties(SchemaLocation location, JsonNodePath path, Keyword keyword, JsonNode argument, JsonSchema owner) {
+    AdditionalProperties(
+            SchemaLocation location, JsonNodePath path, Keyword keyword, JsonNode argument, JsonSchema owner) {
         super(location, path, keyword, argument);
         schema = owner.getValidationContext().newSchema(location, path, argument, owner);
         declared = owner.getSchemaNode().path("properties");
-        patterns = owner.getSchemaNode().path("patternProperties").propertyStream()
-                .map(entry -> RegularExpression.compile(entry.getKey(), owner.getValidationContext())).toList();
+        patterns = owner.getSchemaNode()
+                .path("patternProperties")
+                .propertyStream()
+                .map(entry -> RegularExpression.compile(entry.getKey(), owner.getValidationContext()))
+                .toList();
     }
 
     @Override
@@ -43,7 +46,8 @@ final class AdditionalProperties extends AbstractJsonValidator {
                 return MeteredValidator.FAILED;
             }
             Evaluation.current().budget.spend(30);
-            if (!schema.validate(context, property.getValue(), root, at.append(name)).isEmpty()) {
+            if (!schema.validate(context, property.getValue(), root, at.append(name))
+                    .isEmpty()) {
                 return MeteredValidator.FAILED;
             }
             evaluated.add(name);

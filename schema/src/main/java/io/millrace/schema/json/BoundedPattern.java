@@ -1,13 +1,14 @@
 package io.millrace.schema.json;
-import java.util.regex.MatchResult;
-import java.util.Optional;
-import org.jspecify.annotations.Nullable;
+
+import com.google.re2j.Pattern;
+import com.networknt.schema.JsonSchemaException;
+import com.networknt.schema.regex.RegularExpression;
+import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.RegularExpressions;
 import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import com.networknt.schema.regex.RegularExpression;
-import com.networknt.schema.JsonSchemaException;
-import com.google.re2j.Pattern;
+import java.util.Optional;
+import java.util.regex.MatchResult;
+import org.jspecify.annotations.Nullable;
 
 /** A pattern that RE2/J matches in linear time. An unsupported pattern fails only when it is used. */
 final class BoundedPattern implements RegularExpression {
@@ -17,17 +18,22 @@ final class BoundedPattern implements RegularExpression {
 
     private static final int INSTRUCTION_BYTES = 50;
     private static final int UNICODE_CLASS_BYTES = 5000;
-    private static final java.util.regex.Pattern ESCAPE = java.util.regex.Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|.)");
+    private static final java.util.regex.Pattern ESCAPE =
+            java.util.regex.Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|.)");
 
     private final @Nullable Pattern pattern;
     private final String problem;
 
     BoundedPattern(String source, Budget memory) {
         String text = ESCAPE.matcher(source).replaceAll(BoundedPattern::translate);
-        Optional<String> invalid = text.length() > LENGTH_MAX ? Optional.of("it is too long") : RegularExpressions.validate(text);
+        Optional<String> invalid =
+                text.length() > LENGTH_MAX ? Optional.of("it is too long") : RegularExpressions.validate(text);
         Pattern compiled = invalid.isEmpty() ? Pattern.compile(text) : null;
         if (compiled != null) {
-            long classes = ESCAPE.matcher(text).results().filter(escape -> escape.group().matches(".[pP]")).count();
+            long classes = ESCAPE.matcher(text)
+                    .results()
+                    .filter(escape -> escape.group().matches(".[pP]"))
+                    .count();
             memory.spend((long) INSTRUCTION_BYTES * compiled.programSize() + UNICODE_CLASS_BYTES * classes);
         }
         pattern = compiled != null && compiled.programSize() <= INSTRUCTIONS_MAX ? compiled : null;

@@ -1,10 +1,11 @@
 package io.millrace.schema.json;
-import java.util.function.Supplier;
-import java.util.Objects;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import com.networknt.schema.JsonSchema;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import com.networknt.schema.JsonSchema;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.SchemaException;
+import java.util.Objects;
+import java.util.function.Supplier;
 
 /** The state of one validation. It is thread-local, because networknt passes no context to regular expressions. */
 final class Evaluation {

@@ -1,20 +1,21 @@
 package io.millrace.schema.json;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.DecimalNode;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.SchemaException;
+import java.math.BigDecimal;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import java.util.Optional;
-import java.util.LinkedHashSet;
-import java.util.Deque;
-import java.util.ArrayDeque;
-import java.util.HashSet;
-import java.util.Set;
-import java.util.List;
-import java.math.BigDecimal;
 import org.jspecify.annotations.Nullable;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import com.fasterxml.jackson.databind.node.DecimalNode;
-import com.fasterxml.jackson.databind.JsonNode;
 
 /**
  * One attempt to prove that a reader's schema accepts every value of a writer's schema. It splits the writer into
@@ -70,9 +71,11 @@ final class JsonCompatibility {
         budget.spend(100);
         Optional<List<JsonNode>> values = writer.values();
         if (values.isPresent()) {
-            return first(values.get(), value -> reader.accepts(value, new Evaluation(budget))
-                    ? null
-                    : path + ": the writer allows the value " + quote(value) + ", but the reader does not");
+            return first(
+                    values.get(),
+                    value -> reader.accepts(value, new Evaluation(budget))
+                            ? null
+                            : path + ": the writer allows the value " + quote(value) + ", but the reader does not");
         }
         if (!writer.hasTypeOf(reader)) {
             return path + ": the writer allows the type " + writer.type() + ", but the reader does not";
@@ -81,18 +84,25 @@ final class JsonCompatibility {
             return null;
         }
         Budget.checkDepth(++depth / 2);
-        String problem = first(reader.keywords(), keyword -> applies(keyword, writer.type()) ? checkKeyword(writer, reader, keyword, path) : null);
+        String problem = first(
+                reader.keywords(),
+                keyword -> applies(keyword, writer.type()) ? checkKeyword(writer, reader, keyword, path) : null);
         depth--;
         return problem;
     }
 
     private static boolean applies(String keyword, String type) {
         return switch (keyword) {
-            case "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf" -> type.equals("number") || type.equals("integer");
+            case "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf" ->
+                type.equals("number") || type.equals("integer");
             case "minLength", "maxLength", "pattern", "format" -> type.equals("string");
             case "items", "contains", "minContains", "maxContains" -> type.equals("array");
-            case "properties", "required", "propertyNames", "dependencies", "dependentRequired", "dependentSchemas" -> type.equals("object");
-            default -> keyword.endsWith("Items") ? type.equals("array") : !keyword.endsWith("Properties") || type.equals("object");
+            case "properties", "required", "propertyNames", "dependencies", "dependentRequired", "dependentSchemas" ->
+                type.equals("object");
+            default ->
+                keyword.endsWith("Items")
+                        ? type.equals("array")
+                        : !keyword.endsWith("Properties") || type.equals("object");
         };
     }
 
@@ -101,27 +111,37 @@ final class JsonCompatibility {
         budget.spend(50L + argument.json().size());
         return switch (keyword) {
             case "type" -> null;
-            case "$ref", "$dynamicRef", "$recursiveRef" -> argument.json().isTextual() ? undecided(keyword, path) : checkSet(writer, argument, path);
+            case "$ref", "$dynamicRef", "$recursiveRef" ->
+                argument.json().isTextual() ? undecided(keyword, path) : checkSet(writer, argument, path);
             case "allOf" -> first(argument.elements(), part -> checkSet(writer, part, path));
-            case "anyOf", "oneOf" -> unchanged(writer, reader, keyword) ? null : checkBranches(writer, argument.elements(), keyword, path);
+            case "anyOf", "oneOf" ->
+                unchanged(writer, reader, keyword) ? null : checkBranches(writer, argument.elements(), keyword, path);
             case "properties", "patternProperties", "additionalProperties" -> checkProperties(writer, reader, path);
             case "items", "prefixItems" -> checkItems(writer, reader.items(), path);
             case "required" -> {
                 Set<String> required = writer.required();
-                yield first(argument.elements(), name -> required.contains(name.json().asText())
-                        ? null
-                        : path + ": the property " + quote(name.json()) + " is required by the reader, but not by the writer");
+                yield first(
+                        argument.elements(),
+                        name -> required.contains(name.json().asText())
+                                ? null
+                                : path + ": the property " + quote(name.json())
+                                        + " is required by the reader, but not by the writer");
             }
-            case "not" -> unchanged(writer, reader, keyword) || writer.excludes(argument) ? null : undecided(keyword, path);
+            case "not" ->
+                unchanged(writer, reader, keyword) || writer.excludes(argument) ? null : undecided(keyword, path);
             case "if" -> unchanged(writer, reader, keyword, "then", "else") ? null : undecided(keyword, path);
-            case "contains", "minContains", "maxContains" -> unchanged(writer, reader, "contains", "minContains", "maxContains") ? null : undecided(keyword, path);
+            case "contains", "minContains", "maxContains" ->
+                unchanged(writer, reader, "contains", "minContains", "maxContains") ? null : undecided(keyword, path);
             case "pattern", "format", "propertyNames", "dependencies", "dependentRequired", "dependentSchemas" ->
                 unchanged(writer, reader, keyword) ? null : undecided(keyword, path);
-            case "unevaluatedItems", "unevaluatedProperties" -> path + ": compatibility cannot be decided for a changed schema with " + keyword
-                    + "; use additionalProperties or items instead";
-            default -> impliesLimit(writer, reader, keyword)
-                    ? null
-                    : path + ": the reader has " + keyword + " " + quote(argument.json()) + ", but the writer has no limit that is as strict";
+            case "unevaluatedItems", "unevaluatedProperties" ->
+                path + ": compatibility cannot be decided for a changed schema with " + keyword
+                        + "; use additionalProperties or items instead";
+            default ->
+                impliesLimit(writer, reader, keyword)
+                        ? null
+                        : path + ": the reader has " + keyword + " " + quote(argument.json())
+                                + ", but the writer has no limit that is as strict";
         };
     }
 
@@ -131,20 +151,24 @@ final class JsonCompatibility {
         Stream<BigDecimal> given = writer.all(keyword).map(own -> own.json().decimalValue());
         return switch (keyword) {
             case "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum" -> writer.isWithin(reader, keyword);
-            case "minLength", "minItems", "minProperties" -> limit.signum() == 0 || given.anyMatch(own -> own.compareTo(limit) >= 0);
+            case "minLength", "minItems", "minProperties" ->
+                limit.signum() == 0 || given.anyMatch(own -> own.compareTo(limit) >= 0);
             case "maxLength", "maxItems", "maxProperties" -> given.anyMatch(own -> own.compareTo(limit) <= 0);
-            case "multipleOf" -> Stream.concat(given, writer.type().equals("integer") ? Stream.of(BigDecimal.ONE) : Stream.empty())
-                    .anyMatch(own -> {
-                        budget.spend(MeteredValidator.digits(argument) + MeteredValidator.digits(DecimalNode.valueOf(own)));
-                        return limit.signum() > 0 && own.remainder(limit).signum() == 0;
-                    });
+            case "multipleOf" ->
+                Stream.concat(given, writer.type().equals("integer") ? Stream.of(BigDecimal.ONE) : Stream.empty())
+                        .anyMatch(own -> {
+                            budget.spend(MeteredValidator.digits(argument)
+                                    + MeteredValidator.digits(DecimalNode.valueOf(own)));
+                            return limit.signum() > 0 && own.remainder(limit).signum() == 0;
+                        });
             case "uniqueItems" -> !argument.booleanValue() || unchanged(writer, reader, keyword);
             default -> false;
         };
     }
 
     private @Nullable String checkBranches(ValueSet writer, List<Subschema> branches, String keyword, String path) {
-        List<Subschema> possible = branches.stream().filter(branch -> !writer.excludes(branch)).toList();
+        List<Subschema> possible =
+                branches.stream().filter(branch -> !writer.excludes(branch)).toList();
         if (possible.isEmpty()) {
             return path + ": the writer allows values of type " + writer.type() + " that match no branch of " + keyword;
         }
@@ -155,7 +179,9 @@ final class JsonCompatibility {
             return path + ": compatibility cannot be decided, because a value may match several branches of oneOf;"
                     + " use anyOf, or give each branch a required property with its own const";
         }
-        return possible.stream().anyMatch(branch -> checkSet(writer, branch, path) == null) ? null : undecided(keyword, path);
+        return possible.stream().anyMatch(branch -> checkSet(writer, branch, path) == null)
+                ? null
+                : undecided(keyword, path);
     }
 
     private @Nullable String checkProperties(ValueSet writer, Subschema reader, String path) {
@@ -167,7 +193,9 @@ final class JsonCompatibility {
         if (problem == null) {
             problem = first(patterns.names(), pattern -> {
                 List<Subschema> given = writer.schemas().stream()
-                        .map(own -> own.has("patternProperties") ? own.get("patternProperties").child(pattern) : own.get("additionalProperties"))
+                        .map(own -> own.has("patternProperties")
+                                ? own.get("patternProperties").child(pattern)
+                                : own.get("additionalProperties"))
                         .toList();
                 return check(given, patterns.child(pattern), path + ".<patternProperties " + pattern + ">");
             });
@@ -178,7 +206,9 @@ final class JsonCompatibility {
                 .filter(own -> own.get("patternProperties").names().stream().allMatch(patterns.json()::has))
                 .map(own -> own.get("additionalProperties"))
                 .toList();
-        return problem != null ? problem : check(additional, reader.get("additionalProperties"), path + ".<additionalProperties>");
+        return problem != null
+                ? problem
+                : check(additional, reader.get("additionalProperties"), path + ".<additionalProperties>");
     }
 
     private @Nullable String checkProperty(ValueSet writer, Subschema reader, String name, String path) {
@@ -186,10 +216,15 @@ final class JsonCompatibility {
         List<Subschema> needed = reader.property(name, budget);
         String problem = first(needed, schema -> check(given, schema, path));
         if (problem != null && needed.stream().anyMatch(Subschema::isFalse)) {
-            return "%.200s: the writer allows this property, but the reader's closed content model does not".formatted(path);
+            return "%.200s: the writer allows this property, but the reader's closed content model does not"
+                    .formatted(path);
         }
-        if (problem != null && given.stream().allMatch(schema -> schema.json().isMissingNode() || schema.json().booleanValue())) {
-            return "%.200s".formatted(path) + ": the reader adds this property to an open content model, in which the writer allows any value"
+        if (problem != null
+                && given.stream()
+                        .allMatch(schema ->
+                                schema.json().isMissingNode() || schema.json().booleanValue())) {
+            return "%.200s".formatted(path)
+                    + ": the reader adds this property to an open content model, in which the writer allows any value"
                     + " for it; set \"additionalProperties\": false from the first version on, or change the subject's"
                     + " compatibility level (FORWARD allows adding properties to an open model)";
         }
@@ -197,19 +232,27 @@ final class JsonCompatibility {
     }
 
     private @Nullable String checkItems(ValueSet writer, List<Subschema> needed, String path) {
-        List<List<Subschema>> given = writer.schemas().stream().map(Subschema::items).toList();
+        List<List<Subschema>> given =
+                writer.schemas().stream().map(Subschema::items).toList();
         budget.spend(given.stream().mapToLong(List::size).sum());
         int count = given.stream().mapToInt(List::size).reduce(needed.size(), Math::max);
-        return first(IntStream.range(0, count).boxed().toList(), index -> check(
-                given.stream().map(items -> items.get(Math.min(index, items.size() - 1))).toList(),
-                needed.get(Math.min(index, needed.size() - 1)),
-                path + (index == count - 1 ? "[*]" : "[" + index + "]")));
+        return first(
+                IntStream.range(0, count).boxed().toList(),
+                index -> check(
+                        given.stream()
+                                .map(items -> items.get(Math.min(index, items.size() - 1)))
+                                .toList(),
+                        needed.get(Math.min(index, needed.size() - 1)),
+                        path + (index == count - 1 ? "[*]" : "[" + index + "]")));
     }
 
     /** Returns whether one of the writer's schemas has the reader's keyword, with the same modifying keywords. */
     private boolean unchanged(ValueSet writer, Subschema reader, String keyword, String... modifiers) {
-        return writer.schemas().stream().anyMatch(own -> own.get(keyword).sameAs(reader.get(keyword), budget)
-                && Stream.of(modifiers).allMatch(name -> own.draft() == reader.draft() && own.child(name).sameAs(reader.child(name), budget)));
+        return writer.schemas().stream()
+                .anyMatch(own -> own.get(keyword).sameAs(reader.get(keyword), budget)
+                        && Stream.of(modifiers)
+                                .allMatch(name -> own.draft() == reader.draft()
+                                        && own.child(name).sameAs(reader.child(name), budget)));
     }
 
     private String quote(JsonNode value) {

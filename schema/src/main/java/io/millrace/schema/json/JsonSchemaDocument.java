@@ -1,14 +1,15 @@
 package io.millrace.schema.json;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
-import io.millrace.protocol.v1.ResolvedSchema;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.google.protobuf.UnsafeByteOperations;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.JsonTrees;
 import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import com.google.protobuf.UnsafeByteOperations;
-import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /** A JSON Schema. Without {@code $schema}, it is of draft 7. Validation ignores {@code format}, as all drafts allow. */
 public final class JsonSchemaDocument implements ParsedSchema {
@@ -58,7 +59,8 @@ public final class JsonSchemaDocument implements ParsedSchema {
 
     private static String text(Bytes payload, Budget budget) {
         budget.spend(2L * payload.size());
-        if (!UnsafeByteOperations.unsafeWrap(payload.unsafeArray(), payload.unsafeOffset(), payload.size()).isValidUtf8()) {
+        if (!UnsafeByteOperations.unsafeWrap(payload.unsafeArray(), payload.unsafeOffset(), payload.size())
+                .isValidUtf8()) {
             throw new SchemaException("invalid JSON: the payload is not UTF-8");
         }
         return payload.toUtf8();

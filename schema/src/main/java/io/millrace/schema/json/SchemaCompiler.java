@@ -1,53 +1,54 @@
 package io.millrace.schema.json;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.IntNode;
+import com.networknt.schema.AbsoluteIri;
+import com.networknt.schema.AnnotationKeyword;
+import com.networknt.schema.DynamicRefValidator;
+import com.networknt.schema.InputFormat;
+import com.networknt.schema.JsonMetaSchema;
+import com.networknt.schema.JsonNodePath;
+import com.networknt.schema.JsonSchema;
+import com.networknt.schema.JsonSchemaException;
+import com.networknt.schema.JsonSchemaFactory;
+import com.networknt.schema.JsonSchemaRef;
+import com.networknt.schema.JsonValidator;
+import com.networknt.schema.Keyword;
+import com.networknt.schema.NonValidationKeyword;
+import com.networknt.schema.PathType;
+import com.networknt.schema.RecursiveRefValidator;
+import com.networknt.schema.RefValidator;
+import com.networknt.schema.SchemaLocation;
+import com.networknt.schema.SchemaValidatorsConfig;
+import com.networknt.schema.SpecVersion.VersionFlag;
+import com.networknt.schema.ValidationContext;
 import com.networknt.schema.ValidatorTypeCode;
-import java.util.concurrent.ConcurrentHashMap;
-import java.nio.charset.StandardCharsets;
-import java.io.ByteArrayInputStream;
-import java.io.InputStream;
-import java.io.IOException;
-import java.util.stream.Stream;
-import java.util.Objects;
-import java.util.Locale;
-import java.util.LinkedHashMap;
-import java.util.Deque;
-import java.util.ArrayDeque;
-import java.util.IdentityHashMap;
-import java.util.HashSet;
-import java.util.HashMap;
-import java.util.ArrayList;
-import java.util.Set;
-import java.util.Map;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-import io.millrace.protocol.v1.ResolvedSchema;
-import io.millrace.schema.format.JsonTrees;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import com.networknt.schema.serialization.JsonNodeReader;
 import com.networknt.schema.resource.ClasspathSchemaLoader;
 import com.networknt.schema.resource.InputStreamSource;
-import com.networknt.schema.SpecVersion.VersionFlag;
-import com.networknt.schema.InputFormat;
-import com.networknt.schema.AbsoluteIri;
-import com.networknt.schema.JsonSchemaRef;
-import com.networknt.schema.RecursiveRefValidator;
-import com.networknt.schema.DynamicRefValidator;
-import com.networknt.schema.RefValidator;
-import com.networknt.schema.AnnotationKeyword;
-import com.networknt.schema.NonValidationKeyword;
-import com.networknt.schema.SchemaValidatorsConfig;
-import com.networknt.schema.JsonSchemaException;
-import com.networknt.schema.ValidationContext;
-import com.networknt.schema.PathType;
-import com.networknt.schema.JsonNodePath;
-import com.networknt.schema.SchemaLocation;
-import com.networknt.schema.Keyword;
-import com.networknt.schema.JsonValidator;
-import com.networknt.schema.JsonMetaSchema;
-import com.networknt.schema.JsonSchemaFactory;
-import com.networknt.schema.JsonSchema;
-import com.fasterxml.jackson.databind.node.IntNode;
-import com.fasterxml.jackson.databind.JsonNode;
+import com.networknt.schema.serialization.JsonNodeReader;
+import io.millrace.protocol.v1.ResolvedSchema;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.JsonTrees;
+import io.millrace.schema.format.SchemaException;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The construction of one schema's validators, within a memory budget.
@@ -59,11 +60,22 @@ import com.fasterxml.jackson.databind.JsonNode;
 final class SchemaCompiler {
     private static final int VALIDATOR_BYTES = 200;
     private static final SchemaLocation BASE = SchemaLocation.of("https://schema.invalid/");
-    private static final String METASCHEMA_RESOURCES = "classpath:draft(-0[467]|/2019-09|/2020-12)/(schema|meta/[a-z-]+)";
+    private static final String METASCHEMA_RESOURCES =
+            "classpath:draft(-0[467]|/2019-09|/2020-12)/(schema|meta/[a-z-]+)";
     /** Optional assertions, and networknt's extensions. */
-    private static final Set<String> IGNORED = Set.of("format", "contentEncoding", "contentMediaType", "readOnly", "writeOnly", "id", "notAllowed", "true", "false");
+    private static final Set<String> IGNORED = Set.of(
+            "format",
+            "contentEncoding",
+            "contentMediaType",
+            "readOnly",
+            "writeOnly",
+            "id",
+            "notAllowed",
+            "true",
+            "false");
     /** The keywords whose subschemas apply to the same value. */
-    private static final Set<String> IN_PLACE = Set.of("allOf", "anyOf", "oneOf", "if", "then", "else", "dependentSchemas", "dependencies");
+    private static final Set<String> IN_PLACE =
+            Set.of("allOf", "anyOf", "oneOf", "if", "then", "else", "dependentSchemas", "dependencies");
 
     private static final Map<String, Subschema> METASCHEMAS = new ConcurrentHashMap<>();
 
@@ -87,7 +99,8 @@ final class SchemaCompiler {
                 .preloadJsonSchema(false)
                 .locale(Locale.ROOT)
                 .pathType(PathType.JSON_PATH)
-                .regularExpressionFactory(text -> patterns.computeIfAbsent(text, key -> new BoundedPattern(key, memory)))
+                .regularExpressionFactory(
+                        text -> patterns.computeIfAbsent(text, key -> new BoundedPattern(key, memory)))
                 .build();
         factory = JsonSchemaFactory.builder()
                 .defaultMetaSchemaIri(VersionFlag.V7.getId())
@@ -125,7 +138,8 @@ final class SchemaCompiler {
             if (belongsTo(root, reference.owner())) {
                 boolean shared = !needsAnnotations(reference.owner());
                 JsonSchema target = resolve(reference, root, shared);
-                if (reference.validator().getKeyword().equals("$ref") || root.equals(targets.get(target.getSchemaNode()))) {
+                if (reference.validator().getKeyword().equals("$ref")
+                        || root.equals(targets.get(target.getSchemaNode()))) {
                     reference.validator().link(target, shared);
                 } else {
                     dynamicLinks.add(() -> reference.validator().link(target, shared));
@@ -134,14 +148,18 @@ final class SchemaCompiler {
         }
         // With several anchors, the target could depend on the path. Such a reference fails when it is evaluated.
         if (built.stream()
-                .filter(schema -> schema.isRecursiveAnchor() || schema.getSchemaNode().has("$dynamicAnchor"))
-                .map(schema -> schema.getSchemaLocation().getAbsoluteIri())
-                .distinct()
-                .count() <= 1) {
+                        .filter(schema -> schema.isRecursiveAnchor()
+                                || schema.getSchemaNode().has("$dynamicAnchor"))
+                        .map(schema -> schema.getSchemaLocation().getAbsoluteIri())
+                        .distinct()
+                        .count()
+                <= 1) {
             dynamicLinks.forEach(Runnable::run);
         }
         var schemas = new IdentityHashMap<JsonNode, JsonSchema>();
-        built.stream().filter(schema -> belongsTo(root, schema)).forEach(schema -> schemas.put(schema.getSchemaNode(), schema));
+        built.stream()
+                .filter(schema -> belongsTo(root, schema))
+                .forEach(schema -> schemas.put(schema.getSchemaNode(), schema));
         built.clear();
         return new Subschema(root.getSchemaNode(), new Subschema.Document(schemas, patterns));
     }
@@ -149,12 +167,19 @@ final class SchemaCompiler {
     private JsonSchema resolve(Reference reference, JsonSchema root, boolean shared) {
         String text = reference.validator().getSchemaNode().asText();
         requested = text.split("#", -1)[0];
-        memory.spend(text.length() + (requested.isEmpty() ? 0L : root.getValidationContext().getSchemaReferences().size() + (long) root.getValidationContext().getSchemaResources().size()));
+        memory.spend(text.length()
+                + (requested.isEmpty()
+                        ? 0L
+                        : root.getValidationContext().getSchemaReferences().size()
+                                + (long) root.getValidationContext()
+                                        .getSchemaResources()
+                                        .size()));
         JsonSchema copy = reference.target().getSchema();
         if (copy == null) {
             throw new SchemaException("the reference " + text + " has no target");
         }
-        JsonSchema common = targets.computeIfAbsent(copy.getSchemaNode(), node -> copy.fromRef(root, root.getEvaluationPath()));
+        JsonSchema common =
+                targets.computeIfAbsent(copy.getSchemaNode(), node -> copy.fromRef(root, root.getEvaluationPath()));
         if (!shared) {
             Budget.checkDepth(copy.getEvaluationPath().getNameCount() / 2);
             privateCopies.add(copy);
@@ -167,7 +192,8 @@ final class SchemaCompiler {
     /** Returns false for the original validators of a dependency, of which only copies run. */
     @SuppressWarnings("ReferenceEquality")
     private static boolean belongsTo(JsonSchema root, JsonSchema schema) {
-        return schema.getValidationContext().getSchemaResources() == root.getValidationContext().getSchemaResources();
+        return schema.getValidationContext().getSchemaResources()
+                == root.getValidationContext().getSchemaResources();
     }
 
     /** Returns whether an "unevaluated" keyword must know what this schema evaluates. networknt tracks that by path. */
@@ -194,17 +220,22 @@ final class SchemaCompiler {
                 .map(dependencies::get)
                 .filter(Objects::nonNull)
                 .findFirst()
-                .orElseThrow(() -> new SchemaException("cannot resolve " + requested + "; add a reference with that name"));
+                .orElseThrow(
+                        () -> new SchemaException("cannot resolve " + requested + "; add a reference with that name"));
         memory.spend(16L * text.length());
         return () -> new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8));
     }
 
     private JsonMetaSchema dialect(String iri) {
-        VersionFlag draft = iri.matches("https?://json-schema.org/schema#?") ? VersionFlag.V7 : VersionFlag.fromId(iri)
-                .orElseThrow(() -> new SchemaException("$schema " + iri + " is unknown; use a draft from 4 to 2020-12"));
-        JsonMetaSchema dialect = JsonMetaSchema.builder(JsonSchemaFactory.checkVersion(draft).getInstance())
+        VersionFlag draft = iri.matches("https?://json-schema.org/schema#?")
+                ? VersionFlag.V7
+                : VersionFlag.fromId(iri)
+                        .orElseThrow(() ->
+                                new SchemaException("$schema " + iri + " is unknown; use a draft from 4 to 2020-12"));
+        JsonMetaSchema dialect = JsonMetaSchema.builder(
+                        JsonSchemaFactory.checkVersion(draft).getInstance())
                 .keywords(List.of(ValidatorTypeCode.TRUE, ValidatorTypeCode.FALSE)) // Draft 4 lacks them.
-.unknownKeywordFactory((name, context) -> new MeteredKeyword(new AnnotationKeyword(name)))
+                .unknownKeywordFactory((name, context) -> new MeteredKeyword(new AnnotationKeyword(name)))
                 .build();
         dialect.getKeywords().replaceAll((name, keyword) -> new MeteredKeyword(keyword));
         return dialect;
@@ -223,33 +254,44 @@ final class SchemaCompiler {
         }
 
         @Override
-        public @Nullable JsonValidator newValidator(SchemaLocation location, JsonNodePath path, JsonNode argument, JsonSchema owner, ValidationContext context) {
+        public @Nullable JsonValidator newValidator(
+                SchemaLocation location,
+                JsonNodePath path,
+                JsonNode argument,
+                JsonSchema owner,
+                ValidationContext context) {
             String name = getValue();
             built.add(owner);
             try {
                 memory.spend(VALIDATOR_BYTES);
-                if (keyword instanceof AnnotationKeyword || (IGNORED.contains(name) && owner.getSchemaNode().isObject())) {
+                if (keyword instanceof AnnotationKeyword
+                        || (IGNORED.contains(name) && owner.getSchemaNode().isObject())) {
                     return null;
                 }
                 if (MeteredValidator.EQUALITY.contains(name)) {
                     return new MeteredValidator(location, path, keyword, argument, null, memory);
                 }
-                memory.spend((1L + argument.size()) * (VALIDATOR_BYTES / 2 + location.toString().length()));
+                memory.spend((1L + argument.size())
+                        * (VALIDATOR_BYTES / 2 + location.toString().length()));
                 // networknt truncates a count to 32 bits.
                 JsonNode exact = argument.isNumber() && !argument.canConvertToInt() && name.matches("(min|max)[A-Z].*")
                         ? IntNode.valueOf(Integer.MAX_VALUE)
                         : MeteredValidator.exact(name, argument);
-                JsonValidator delegate = name.equals("additionalProperties") ? new AdditionalProperties(location, path, keyword, argument, owner) : keyword.newValidator(location, path, exact, owner, context);
+                JsonValidator delegate = name.equals("additionalProperties")
+                        ? new AdditionalProperties(location, path, keyword, argument, owner)
+                        : keyword.newValidator(location, path, exact, owner, context);
                 if (keyword instanceof NonValidationKeyword) {
                     return null; // It has registered the anchors in its definitions.
                 }
-                JsonSchemaRef target = switch (name) {
-                    case "$ref" -> ((RefValidator) delegate).getSchemaRef();
-                    case "$dynamicRef" -> ((DynamicRefValidator) delegate).getSchemaRef();
-                    case "$recursiveRef" -> ((RecursiveRefValidator) delegate).getSchemaRef();
-                    default -> null;
-                };
-                var validator = new MeteredValidator(location, path, keyword, argument, target == null ? delegate : null, memory);
+                JsonSchemaRef target =
+                        switch (name) {
+                            case "$ref" -> ((RefValidator) delegate).getSchemaRef();
+                            case "$dynamicRef" -> ((DynamicRefValidator) delegate).getSchemaRef();
+                            case "$recursiveRef" -> ((RecursiveRefValidator) delegate).getSchemaRef();
+                            default -> null;
+                        };
+                var validator = new MeteredValidator(
+                        location, path, keyword, argument, target == null ? delegate : null, memory);
                 if (target != null) {
                     unlinked.add(new Reference(validator, owner, target));
                 }

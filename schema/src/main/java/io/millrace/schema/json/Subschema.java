@@ -1,23 +1,24 @@
 package io.millrace.schema.json;
-import java.util.stream.Stream;
-import java.util.Objects;
-import java.util.Deque;
-import java.util.ArrayDeque;
-import java.util.IdentityHashMap;
-import java.util.HashSet;
-import java.util.ArrayList;
-import java.util.Set;
-import java.util.Map;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-import io.millrace.schema.format.SchemaException;
-import io.millrace.schema.format.Budget;
-import com.networknt.schema.SpecVersion.VersionFlag;
-import com.networknt.schema.JsonValidator;
-import com.networknt.schema.JsonSchema;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.BooleanNode;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.BooleanNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.networknt.schema.JsonSchema;
+import com.networknt.schema.JsonValidator;
+import com.networknt.schema.SpecVersion.VersionFlag;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.SchemaException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** A node of a compiled schema, with the keywords that have an effect in its draft. Nodes are compared by identity. */
 record Subschema(JsonNode json, Document document) {
@@ -33,13 +34,16 @@ record Subschema(JsonNode json, Document document) {
     /** Returns the draft, or null for a node that has no keyword or is not a schema. */
     @Nullable VersionFlag draft() {
         JsonSchema schema = compiled();
-        return schema == null ? null : schema.getValidationContext().getMetaSchema().getSpecification();
+        return schema == null
+                ? null
+                : schema.getValidationContext().getMetaSchema().getSpecification();
     }
 
     /** Includes {@code format}, because consumers may enforce it. */
     List<String> keywords() {
         Stream<String> format = json.has("format") ? Stream.of("format") : Stream.empty();
-        return Stream.concat(validators().stream().map(JsonValidator::getKeyword), format).toList();
+        return Stream.concat(validators().stream().map(JsonValidator::getKeyword), format)
+                .toList();
     }
 
     /** Returns the argument of a keyword or the target of a reference. A missing node accepts all values. */
@@ -127,10 +131,19 @@ record Subschema(JsonNode json, Document document) {
         if (draft() != null) {
             keywords().forEach(keyword -> children.add(List.of(get(keyword), other.get(keyword))));
             // These modify other keywords.
-            Stream.of("then", "else", "additionalItems", "exclusiveMinimum", "exclusiveMaximum", "minContains", "maxContains")
+            Stream.of(
+                            "then",
+                            "else",
+                            "additionalItems",
+                            "exclusiveMinimum",
+                            "exclusiveMaximum",
+                            "minContains",
+                            "maxContains")
                     .filter(name -> json.has(name) || other.json.has(name))
                     .forEach(name -> children.add(List.of(child(name), other.child(name))));
-            return keywords().size() == other.keywords().size() && REFERENCES.stream().noneMatch(keyword -> get(keyword).json.isTextual());
+            return keywords().size() == other.keywords().size()
+                    && REFERENCES.stream()
+                            .noneMatch(keyword -> get(keyword).json.isTextual());
         }
         names().forEach(name -> children.add(List.of(child(name), other.child(name))));
         for (int i = 0; json.isArray() && i < json.size(); i++) {
@@ -145,10 +158,10 @@ record Subschema(JsonNode json, Document document) {
     }
 
     private @Nullable JsonSchema compiled() {
- return json.isObject() ? document.schemas().get(json) : null;
-}
+        return json.isObject() ? document.schemas().get(json) : null;
+    }
 
-private Subschema at(JsonNode node) {
+    private Subschema at(JsonNode node) {
         return new Subschema(node, document);
     }
 

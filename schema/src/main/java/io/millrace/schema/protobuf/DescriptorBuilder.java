@@ -69,8 +69,10 @@ final class DescriptorBuilder {
         ProtoFileElement file = source.file;
         String scope = Objects.requireNonNullElse(file.getPackageName(), "");
         var out = FileDescriptorProto.newBuilder().addAllDependency(new LinkedHashSet<>(file.getImports()));
-        file.getPublicImports().forEach(name -> out.addPublicDependency(out.getDependencyCount()).addDependency(name));
-        file.getWeakImports().forEach(name -> out.addWeakDependency(out.getDependencyCount()).addDependency(name));
+        file.getPublicImports().forEach(name -> out.addPublicDependency(out.getDependencyCount())
+                .addDependency(name));
+        file.getWeakImports()
+                .forEach(name -> out.addWeakDependency(out.getDependencyCount()).addDependency(name));
         if (proto3) {
             out.setSyntax("proto3");
         }
@@ -122,7 +124,9 @@ final class DescriptorBuilder {
         for (OneOfElement oneof : message.getOneOfs()) {
             int index = out.getOneofDeclCount();
             for (FieldElement element : oneof.getFields()) {
-                fields.put(element.getLocation(), field(scope, element, element.getType()).setOneofIndex(index));
+                fields.put(
+                        element.getLocation(),
+                        field(scope, element, element.getType()).setOneofIndex(index));
             }
             names.add(oneof.getName());
             withOptions(out.addOneofDeclBuilder().setName(oneof.getName()), scope, oneof.getOptions());
@@ -144,10 +148,15 @@ final class DescriptorBuilder {
             out.addField(field);
         }
         nested.values().forEach(out::addNestedType);
-        message.getReserveds().forEach(reserved -> ranges(reserved.getValues(), out::addReservedName,
-                (first, last) -> out.addReservedRangeBuilder().setStart(first).setEnd(last + 1)));
-        message.getExtensions().forEach(range -> ranges(range.getValues(), name -> {},
-                (first, last) -> out.addExtensionRangeBuilder().setStart(first).setEnd(last + 1)));
+        message.getReserveds()
+                .forEach(reserved -> ranges(
+                        reserved.getValues(), out::addReservedName, (first, last) -> out.addReservedRangeBuilder()
+                                .setStart(first)
+                                .setEnd(last + 1)));
+        message.getExtensions()
+                .forEach(range -> ranges(range.getValues(), name -> {}, (first, last) -> out.addExtensionRangeBuilder()
+                        .setStart(first)
+                        .setEnd(last + 1)));
         extensions(scope, message.getExtendDeclarations(), out::addExtension);
         return withOptions(out, outer, message.getOptions());
     }
@@ -176,13 +185,16 @@ final class DescriptorBuilder {
             String value = source.option(placeholder).value();
             switch (source.option(placeholder).name()) {
                 case "json_name" -> out.setJsonName(unquote(value).toStringUtf8());
-                case "default" -> out.setDefaultValue(switch (type) {
-                    case "string" -> unquote(value).toStringUtf8();
-                    case "bytes" -> TextFormat.escapeBytes(unquote(value));
-                    default -> symbols.find(scope, element.getName()) instanceof FieldDescriptor linked
-                            ? ProtoPrinter.literal(linked, linked.getDefaultValue())
-                            : value;
-                });
+                case "default" ->
+                    out.setDefaultValue(
+                            switch (type) {
+                                case "string" -> unquote(value).toStringUtf8();
+                                case "bytes" -> TextFormat.escapeBytes(unquote(value));
+                                default ->
+                                    symbols.find(scope, element.getName()) instanceof FieldDescriptor linked
+                                            ? ProtoPrinter.literal(linked, linked.getDefaultValue())
+                                            : value;
+                            });
                 default -> others.add(placeholder);
             }
         }
@@ -193,7 +205,8 @@ final class DescriptorBuilder {
         var out = FieldDescriptorProto.newBuilder().setName(name).setJsonName(jsonName(name));
         out.setNumber(number).setLabel(Label.LABEL_OPTIONAL);
         if (SCALAR.matcher(type).matches()) {
-            return out.setType(FieldDescriptor.Type.valueOf(type.toUpperCase(Locale.ROOT)).toProto());
+            return out.setType(
+                    FieldDescriptor.Type.valueOf(type.toUpperCase(Locale.ROOT)).toProto());
         } else if (symbols.find("", Symbols.qualify(scope, name)) instanceof FieldDescriptor linked) {
             return out.setType(linked.getType().toProto()).setTypeName(ProtoPrinter.typeName(linked));
         }
@@ -203,12 +216,17 @@ final class DescriptorBuilder {
     private EnumDescriptorProto.Builder enumeration(String scope, EnumElement element) {
         var out = EnumDescriptorProto.newBuilder().setName(element.getName());
         for (var value : element.getConstants()) {
-            withOptions(out.addValueBuilder().setName(value.getName()).setNumber(value.getTag()), scope, value.getOptions());
+            withOptions(
+                    out.addValueBuilder().setName(value.getName()).setNumber(value.getTag()),
+                    scope,
+                    value.getOptions());
         }
         // Wire reads "max" as the largest field number in enums too.
-        element.getReserveds().forEach(reserved -> ranges(reserved.getValues(), out::addReservedName,
-                (first, last) -> out.addReservedRangeBuilder().setStart(first)
-                        .setEnd(last == Linker.FIELD_NUMBER_MAX ? Integer.MAX_VALUE : last)));
+        element.getReserveds()
+                .forEach(reserved -> ranges(
+                        reserved.getValues(), out::addReservedName, (first, last) -> out.addReservedRangeBuilder()
+                                .setStart(first)
+                                .setEnd(last == Linker.FIELD_NUMBER_MAX ? Integer.MAX_VALUE : last)));
         return withOptions(out, scope, element.getOptions());
     }
 
@@ -234,10 +252,14 @@ final class DescriptorBuilder {
     /** Sets a declaration's options. An option that is undeclared or does not match its type is kept as text. */
     private <B extends Message.Builder> B withOptions(B declaration, String scope, List<OptionElement> placeholders) {
         for (OptionElement placeholder : placeholders) {
-            var out = declaration.getFieldBuilder(declaration.getDescriptorForType().findFieldByName("options"));
+            var out = declaration.getFieldBuilder(
+                    declaration.getDescriptorForType().findFieldByName("options"));
             ProtoSource.Option option = source.option(placeholder);
-            List<String> path = NAME_PART.matcher(option.name()).results()
-                    .map(part -> part.group(1) != null && symbols.find(scope, part.group(1)) instanceof FieldDescriptor extension
+            List<String> path = NAME_PART
+                    .matcher(option.name())
+                    .results()
+                    .map(part -> part.group(1) != null
+                                    && symbols.find(scope, part.group(1)) instanceof FieldDescriptor extension
                             ? "[" + extension.getFullName() + "]"
                             : part.group())
                     .toList();

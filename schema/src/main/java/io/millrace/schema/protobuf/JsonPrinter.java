@@ -44,7 +44,8 @@ final class JsonPrinter {
     }
 
     private static boolean hasSpecialForm(Descriptor type) {
-        return BuiltInImports.isWellKnown(type) && SPECIAL_FORM.matcher(type.getName()).matches();
+        return BuiltInImports.isWellKnown(type)
+                && SPECIAL_FORM.matcher(type.getName()).matches();
     }
 
     private void message(Decoded message) throws IOException {
@@ -53,11 +54,13 @@ final class JsonPrinter {
             case "" -> object(message);
             case "Timestamp", "Duration" -> time(message, (Long) message.get(1), (Integer) message.get(2));
             case "Any" -> any(utf8(message.get(1)), message);
-            case "FieldMask" -> string(message.all(1).stream()
-                    .map(path -> DescriptorBuilder.jsonName(utf8(path)))
-                    .collect(joining(",")));
+            case "FieldMask" ->
+                string(message.all(1).stream()
+                        .map(path -> DescriptorBuilder.jsonName(utf8(path)))
+                        .collect(joining(",")));
             // A wrapper, Struct or ListValue has one field. A Value has one case, and its first is null.
-            default -> field(message, message.values.keySet().stream().findAny().orElse(message.type.findFieldByNumber(1)));
+            default ->
+                field(message, message.values.keySet().stream().findAny().orElse(message.type.findFieldByNumber(1)));
         }
         depth--;
     }
@@ -66,7 +69,10 @@ final class JsonPrinter {
         if (message.type.getName().equals("Timestamp") && Timestamps.isValid(seconds, nanos)) {
             string(Instant.ofEpochSecond(seconds, nanos).toString());
         } else if (message.type.getName().equals("Duration") && Durations.isValid(seconds, nanos)) {
-            string(BigDecimal.valueOf(nanos, 9).add(BigDecimal.valueOf(seconds)).stripTrailingZeros().toPlainString() + "s");
+            string(BigDecimal.valueOf(nanos, 9)
+                            .add(BigDecimal.valueOf(seconds))
+                            .stripTrailingZeros()
+                            .toPlainString() + "s");
         } else {
             object(message);
         }
@@ -141,7 +147,8 @@ final class JsonPrinter {
             case MESSAGE -> message((Decoded) value);
             case STRING -> string(utf8(value));
             case BYTE_STRING -> string(Base64.getEncoder().encodeToString(((ByteString) value).toByteArray()));
-            case FLOAT, DOUBLE -> append(Double.isFinite(((Number) value).doubleValue()) ? value.toString() : "\"" + value + "\"");
+            case FLOAT, DOUBLE ->
+                append(Double.isFinite(((Number) value).doubleValue()) ? value.toString() : "\"" + value + "\"");
             case ENUM -> {
                 var constant = field.getEnumType().findValueByNumber((Integer) value);
                 String text = constant == null ? value.toString() : '"' + constant.getName() + '"';

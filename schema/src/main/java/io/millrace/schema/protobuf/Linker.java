@@ -31,7 +31,8 @@ final class Linker {
     private static final int DECLARATION_COST = 200;
     private static final Pattern BASE64 = Pattern.compile("\\s*+[A-Za-z0-9+/=\\r\\n]++\\s*+");
     private static final Pattern NAME = Pattern.compile("[A-Za-z_]\\w*(\\.[A-Za-z_]\\w*)*");
-    private static final Set<JavaType> MAP_KEYS = Set.of(JavaType.INT, JavaType.LONG, JavaType.BOOLEAN, JavaType.STRING);
+    private static final Set<JavaType> MAP_KEYS =
+            Set.of(JavaType.INT, JavaType.LONG, JavaType.BOOLEAN, JavaType.STRING);
 
     private final Map<String, FileDescriptor> files = new HashMap<>(BuiltInImports.GOOGLE);
     private final Budget budget = new Budget(30_000_000);
@@ -46,7 +47,8 @@ final class Linker {
     /** Links the schema itself. A descriptor is first converted to text, so that both forms have the same result. */
     FileDescriptor linkSchema(String text) {
         String name = "schema";
-        var source = new ProtoSource(name, isDescriptor(text) ? ProtoPrinter.print(link(name, decode(text)), false) : text, budget);
+        var source = new ProtoSource(
+                name, isDescriptor(text) ? ProtoPrinter.print(link(name, decode(text)), false) : text, budget);
         return link(name, new DescriptorBuilder(source, new Symbols().add(link(name, draft(source)))).build());
     }
 
@@ -61,7 +63,8 @@ final class Linker {
     private static FileDescriptorProto decode(String text) {
         try {
             var file = FileDescriptorProto.parseFrom(Base64.getMimeDecoder().decode(text));
-            return (FileDescriptorProto) withoutTextOptions(file.toBuilder().clearSourceCodeInfo().build());
+            return (FileDescriptorProto)
+                    withoutTextOptions(file.toBuilder().clearSourceCodeInfo().build());
         } catch (IOException | IllegalArgumentException e) {
             throw new SchemaException("the schema is neither .proto text nor a FileDescriptorProto in base64");
         }
@@ -75,7 +78,11 @@ final class Linker {
             } else if (value instanceof Message child) {
                 out.setField(field, withoutTextOptions(child));
             } else if (value instanceof List<?> list && field.getJavaType() == JavaType.MESSAGE) {
-                out.setField(field, list.stream().map(child -> withoutTextOptions((Message) child)).toList());
+                out.setField(
+                        field,
+                        list.stream()
+                                .map(child -> withoutTextOptions((Message) child))
+                                .toList());
             }
         });
         return out.buildPartial();
@@ -88,7 +95,8 @@ final class Linker {
         charge(proto.toBuilder().setName(proto.getPackage()).build(), 0);
         var imports = proto.getDependencyList().stream().map(this::imported).toArray(FileDescriptor[]::new);
         try {
-            FileDescriptor file = FileDescriptor.buildFrom(proto.toBuilder().setName(name).build(), imports);
+            FileDescriptor file =
+                    FileDescriptor.buildFrom(proto.toBuilder().setName(name).build(), imports);
             for (GenericDescriptor declaration : Symbols.declarations(file)) {
                 if (declaration instanceof Descriptor message) {
                     checkMessage(message);
@@ -159,7 +167,8 @@ final class Linker {
     private void checkField(FieldDescriptor field) {
         Descriptor type = field.getContainingType();
         int number = field.getNumber();
-        budget.spend((long) type.toProto().getReservedRangeCount() + type.toProto().getReservedNameCount());
+        budget.spend(
+                (long) type.toProto().getReservedRangeCount() + type.toProto().getReservedNameCount());
         check(field.getType() != FieldDescriptor.Type.GROUP, field, ProtoSource.NO_GROUPS);
         check(number <= FIELD_NUMBER_MAX, field, "the number is greater than " + FIELD_NUMBER_MAX);
         check(number / 1000 != 19 && !type.isReservedNumber(number), field, "the number is reserved");

@@ -90,7 +90,11 @@ final class MessageReader {
             type = select(nested, index);
             if (type.getOptions().getMapEntry()) {
                 budget.spend(nested.size());
-                type = select(nested.stream().filter(one -> !one.getOptions().getMapEntry()).toList(), index);
+                type = select(
+                        nested.stream()
+                                .filter(one -> !one.getOptions().getMapEntry())
+                                .toList(),
+                        index);
             }
         }
         return type;
@@ -124,8 +128,8 @@ final class MessageReader {
                 }
                 popLimit(field, outer);
             } else {
-                throw new SchemaException(field.getFullName() + ": the wire type " + wireType + " does not match the type "
-                        + ProtoPrinter.typeName(field));
+                throw new SchemaException(field.getFullName() + ": the wire type " + wireType
+                        + " does not match the type " + ProtoPrinter.typeName(field));
             }
             if (missing != null) {
                 missing.remove(field);
@@ -138,19 +142,20 @@ final class MessageReader {
 
     private void readValue(FieldDescriptor field, @Nullable Decoded out, int depth) throws IOException {
         budget.spend(out == null ? VALUE_COST : KEPT_VALUE_COST);
-        Object value = switch (field.getType()) {
-            case INT32, UINT32, ENUM -> in.readInt32();
-            case INT64, UINT64 -> in.readInt64();
-            case SINT32 -> in.readSInt32();
-            case SINT64 -> in.readSInt64();
-            case FIXED32, SFIXED32 -> in.readFixed32();
-            case FIXED64, SFIXED64 -> in.readFixed64();
-            case FLOAT -> in.readFloat();
-            case DOUBLE -> in.readDouble();
-            case BOOL -> in.readBool();
-            case STRING, BYTES -> in.readBytes();
-            case MESSAGE, GROUP -> readNested(field, out, depth);
-        };
+        Object value =
+                switch (field.getType()) {
+                    case INT32, UINT32, ENUM -> in.readInt32();
+                    case INT64, UINT64 -> in.readInt64();
+                    case SINT32 -> in.readSInt32();
+                    case SINT64 -> in.readSInt64();
+                    case FIXED32, SFIXED32 -> in.readFixed32();
+                    case FIXED64, SFIXED64 -> in.readFixed64();
+                    case FLOAT -> in.readFloat();
+                    case DOUBLE -> in.readDouble();
+                    case BOOL -> in.readBool();
+                    case STRING, BYTES -> in.readBytes();
+                    case MESSAGE, GROUP -> readNested(field, out, depth);
+                };
         if (value instanceof ByteString text && field.needsUtf8Check() && !text.isValidUtf8()) {
             throw new SchemaException(field.getFullName() + ": the string is not valid UTF-8");
         }
@@ -159,7 +164,8 @@ final class MessageReader {
         }
     }
 
-    private @Nullable Decoded readNested(FieldDescriptor field, @Nullable Decoded parent, int depth) throws IOException {
+    private @Nullable Decoded readNested(FieldDescriptor field, @Nullable Decoded parent, int depth)
+            throws IOException {
         Decoded nested = null;
         if (parent != null) {
             budget.spend(3 * KEPT_VALUE_COST);

@@ -72,9 +72,13 @@ final class ProtoPrinter {
         for (var service : file.getServices()) {
             open("service " + service.getName(), options(service.getOptions()));
             for (var method : service.getMethods()) {
-                String input = (method.isClientStreaming() ? "stream ." : ".") + method.getInputType().getFullName();
-                String output = (method.isServerStreaming() ? "stream ." : ".") + method.getOutputType().getFullName();
-                open("rpc " + method.getName() + "(" + input + ") returns (" + output + ")", options(method.getOptions()));
+                String input = (method.isClientStreaming() ? "stream ." : ".")
+                        + method.getInputType().getFullName();
+                String output = (method.isServerStreaming() ? "stream ." : ".")
+                        + method.getOutputType().getFullName();
+                open(
+                        "rpc " + method.getName() + "(" + input + ") returns (" + output + ")",
+                        options(method.getOptions()));
                 close();
             }
             close();
@@ -87,7 +91,8 @@ final class ProtoPrinter {
         List<Descriptor> nested = type.getNestedTypes();
         int printed = 0;
         Set<OneofDescriptor> oneofs = new HashSet<>();
-        Iterator<FieldDescriptor> maps = type.getFields().stream().filter(FieldDescriptor::isMapField).iterator();
+        Iterator<FieldDescriptor> maps =
+                type.getFields().stream().filter(FieldDescriptor::isMapField).iterator();
         List<FieldDescriptor> fields = sorted(type.getFields(), FieldDescriptor::getNumber);
         for (FieldDescriptor next : fields) {
             FieldDescriptor field = next.isMapField() ? maps.next() : next;
@@ -114,7 +119,8 @@ final class ProtoPrinter {
         for (var range : sorted(type.toProto().getReservedRangeList(), range -> range.getStart())) {
             range("reserved ", range.getStart(), range.getEnd() - 1, Linker.FIELD_NUMBER_MAX);
         }
-        sorted(type.toProto().getReservedNameList(), name -> name).forEach(name -> line("reserved " + quote(name) + ";"));
+        sorted(type.toProto().getReservedNameList(), name -> name)
+                .forEach(name -> line("reserved " + quote(name) + ";"));
         close();
     }
 
@@ -132,13 +138,15 @@ final class ProtoPrinter {
     private void enumeration(EnumDescriptor type) {
         open("enum " + type.getName(), options(type.getOptions()));
         // The first value is the default, so it stays first.
-        for (var value : sorted(type.getValues(), value -> value.getIndex() == 0 ? Integer.MIN_VALUE : value.getNumber())) {
+        for (var value :
+                sorted(type.getValues(), value -> value.getIndex() == 0 ? Integer.MIN_VALUE : value.getNumber())) {
             numbered(value.getName(), value.getNumber(), options(value.getOptions()));
         }
         for (var range : sorted(type.toProto().getReservedRangeList(), range -> range.getStart())) {
             range("reserved ", range.getStart(), range.getEnd(), Integer.MAX_VALUE);
         }
-        sorted(type.toProto().getReservedNameList(), name -> name).forEach(name -> line("reserved " + quote(name) + ";"));
+        sorted(type.toProto().getReservedNameList(), name -> name)
+                .forEach(name -> line("reserved " + quote(name) + ";"));
         close();
     }
 
@@ -194,7 +202,8 @@ final class ProtoPrinter {
             Linker.withoutTextOptions(options).getAllFields().forEach(parsed::setField);
         }
         List<String> all = assignments(parsed.buildPartial(), "(", ")", " = ");
-        for (Object text : (List<?>) options.getField(options.getDescriptorForType().findFieldByName(Linker.TEXT_OPTIONS))) {
+        for (Object text :
+                (List<?>) options.getField(options.getDescriptorForType().findFieldByName(Linker.TEXT_OPTIONS))) {
             all.add(((UninterpretedOption) text).getAggregateValue());
         }
         return all;
@@ -228,8 +237,12 @@ final class ProtoPrinter {
     }
 
     private static String quote(String text) {
-        return '"' + NEEDS_ESCAPE.matcher(text).replaceAll(match ->
-                Matcher.quoteReplacement(TextFormat.escapeBytes(ByteString.copyFromUtf8(match.group())))) + '"';
+        return '"'
+                + NEEDS_ESCAPE
+                        .matcher(text)
+                        .replaceAll(match -> Matcher.quoteReplacement(
+                                TextFormat.escapeBytes(ByteString.copyFromUtf8(match.group()))))
+                + '"';
     }
 
     private <T, K extends Comparable<K>> List<T> sorted(List<T> list, Function<T, K> key) {

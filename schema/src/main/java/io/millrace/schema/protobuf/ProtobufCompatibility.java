@@ -49,7 +49,8 @@ final class ProtobufCompatibility {
         }
         for (GenericDescriptor declaration : Symbols.declarations(writer)) {
             budget.spend(FIELD_COST);
-            if (declaration instanceof Descriptor written && !written.getOptions().getMapEntry()) {
+            if (declaration instanceof Descriptor written
+                    && !written.getOptions().getMapEntry()) {
                 if (readerSymbols.find("", written.getFullName()) instanceof Descriptor read) {
                     enqueue(new Pair(read, written));
                 } else {
@@ -83,7 +84,9 @@ final class ProtobufCompatibility {
                 OneofDescriptor oneof = read.getRealContainingOneof();
                 FieldDescriptor other = oneof == null ? null : firstMembers.putIfAbsent(oneof, written);
                 if (other != null && !exclusive(written, other)) {
-                    report(read, "FIELD_MOVED_TO_ONEOF",
+                    report(
+                            read,
+                            "FIELD_MOVED_TO_ONEOF",
                             "the reader has it in a oneof with " + other.getName() + ", but the writer can set both");
                 }
             }
@@ -91,10 +94,17 @@ final class ProtobufCompatibility {
         for (FieldDescriptor written : writer.getFields()) {
             budget.spend(FIELD_COST);
             FieldDescriptor read = reader.findFieldByName(written.getName());
-            if (read != null && read.getNumber() != written.getNumber() && !reserves(reader, written) && !reserves(writer, read)) {
-                report(read, "FIELD_NUMBER_CHANGED",
-                        "the reader has the number " + read.getNumber() + ", but the writer has " + written.getNumber());
-            } else if (written.getRealContainingOneof() != null && reader.findFieldByNumber(written.getNumber()) == null) {
+            if (read != null
+                    && read.getNumber() != written.getNumber()
+                    && !reserves(reader, written)
+                    && !reserves(writer, read)) {
+                report(
+                        read,
+                        "FIELD_NUMBER_CHANGED",
+                        "the reader has the number " + read.getNumber() + ", but the writer has "
+                                + written.getNumber());
+            } else if (written.getRealContainingOneof() != null
+                    && reader.findFieldByNumber(written.getNumber()) == null) {
                 report(written, "ONEOF_FIELD_REMOVED", "the reader cannot distinguish this field from an unset oneof");
             }
         }
@@ -116,9 +126,13 @@ final class ProtobufCompatibility {
             enqueue(new Pair(read.getMessageType(), written.getMessageType()));
         } else if (from != to
                 && !(from == FieldDescriptor.Type.MESSAGE && to == FieldDescriptor.Type.BYTES)
-                && INTERCHANGEABLE.stream().noneMatch(group -> group.contains(from.name()) && group.contains(to.name()))) {
-            report(read, "FIELD_TYPE_CHANGED",
-                    "the writer's " + ProtoPrinter.typeName(written) + " cannot be read as " + ProtoPrinter.typeName(read));
+                && INTERCHANGEABLE.stream()
+                        .noneMatch(group -> group.contains(from.name()) && group.contains(to.name()))) {
+            report(
+                    read,
+                    "FIELD_TYPE_CHANGED",
+                    "the writer's " + ProtoPrinter.typeName(written) + " cannot be read as "
+                            + ProtoPrinter.typeName(read));
         } else if (written.isPackable() && !read.isRepeated()) {
             report(read, "FIELD_CARDINALITY_CHANGED", "the writer's repeated numbers cannot be read as one number");
         }

@@ -1,18 +1,18 @@
 package io.millrace.schema.protobuf;
-import com.google.protobuf.InvalidProtocolBufferException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import com.google.protobuf.Descriptors.GenericDescriptor;
 import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.TypeRegistry;
 import com.google.protobuf.UnsafeByteOperations;
@@ -36,7 +36,9 @@ import org.jspecify.annotations.Nullable;
 /** A proto2 or proto3 file with its imports. A payload starts with the indexes that select one of its messages. */
 public final class ProtobufSchema implements ParsedSchema {
     private static final JsonFactory JSON = JsonFactory.builder()
-            .streamReadConstraints(StreamReadConstraints.builder().maxNestingDepth(Budget.DEPTH_MAX).build())
+            .streamReadConstraints(StreamReadConstraints.builder()
+                    .maxNestingDepth(Budget.DEPTH_MAX)
+                    .build())
             .build();
     private static final Pattern HUGE_NUMBER =
             Pattern.compile("[-+.\\p{Nd}]++[eE][-+]?\\p{Nd}{4,}+|[-+.eE\\p{Nd}]{400,}+");
@@ -77,7 +79,8 @@ public final class ProtobufSchema implements ParsedSchema {
     public String toBase64Descriptor() {
         var proto = (FileDescriptorProto) Linker.withoutTextOptions(file.toProto());
         String name = "schema-" + UUID.nameUUIDFromBytes(proto.toByteArray()) + ".proto";
-        return Base64.getEncoder().encodeToString(proto.toBuilder().setName(name).build().toByteArray());
+        return Base64.getEncoder()
+                .encodeToString(proto.toBuilder().setName(name).build().toByteArray());
     }
 
     @Override
@@ -120,15 +123,19 @@ public final class ProtobufSchema implements ParsedSchema {
 
     @Override
     public byte[] fromJson(String json, String messageName) {
-        GenericDescriptor found = messageName.isEmpty() && !file.getMessageTypes().isEmpty()
-                ? file.getMessageTypes().get(0)
-                : symbols.find(file.getPackage(), messageName);
-        if (!(found instanceof Descriptor type) || !type.getFile().equals(file) || type.getOptions().getMapEntry()) {
+        GenericDescriptor found =
+                messageName.isEmpty() && !file.getMessageTypes().isEmpty()
+                        ? file.getMessageTypes().get(0)
+                        : symbols.find(file.getPackage(), messageName);
+        if (!(found instanceof Descriptor type)
+                || !type.getFile().equals(file)
+                || type.getOptions().getMapEntry()) {
             throw new SchemaException("the schema has no message \"" + messageName + "\"; its top-level messages are "
                     + file.getMessageTypes().stream().map(Descriptor::getName).toList());
         }
         return translatingErrors("the JSON does not match " + type.getFullName(), () -> {
-            var parser = JsonFormat.parser().usingTypeRegistry(TypeRegistry.newBuilder().add(type).build());
+            var parser = JsonFormat.parser()
+                    .usingTypeRegistry(TypeRegistry.newBuilder().add(type).build());
             String masked = maskHugeNumbers(json);
             if (masked != null) {
                 merge(parser, masked, type);
@@ -166,7 +173,8 @@ public final class ProtobufSchema implements ParsedSchema {
     private static @Nullable String maskHugeNumbers(String json) throws IOException {
         StringWriter text = new StringWriter();
         boolean masked = false;
-        try (JsonParser in = JSON.createParser(json); JsonGenerator out = JSON.createGenerator(text)) {
+        try (JsonParser in = JSON.createParser(json);
+                JsonGenerator out = JSON.createGenerator(text)) {
             while (in.nextToken() != null) {
                 if (!HUGE_NUMBER.matcher(in.getText()).matches()) {
                     out.copyCurrentEvent(in);
@@ -194,7 +202,9 @@ public final class ProtobufSchema implements ParsedSchema {
         if (!indexes.equals(List.of(0))) { // The first message is written as a single 0, without the count.
             indexes.add(0, indexes.size());
         }
-        int size = indexes.stream().mapToInt(CodedOutputStream::computeSInt32SizeNoTag).sum();
+        int size = indexes.stream()
+                .mapToInt(CodedOutputStream::computeSInt32SizeNoTag)
+                .sum();
         byte[] payload = new byte[size + message.getSerializedSize()];
         CodedOutputStream out = CodedOutputStream.newInstance(payload);
         for (int index : indexes) {

@@ -39,7 +39,8 @@ final class Symbols {
             } else if (field.isExtension()) {
                 extensions.add(field);
             } else if (field.isRequired()) {
-                required.computeIfAbsent(field.getContainingType(), type -> new ArrayList<>()).add(field);
+                required.computeIfAbsent(field.getContainingType(), type -> new ArrayList<>())
+                        .add(field);
             }
         }
     }

@@ -50,7 +50,9 @@ class ProtobufSchemaTest {
     void normalFormSortsFieldsButNotMessages() throws IOException {
         String text = PROTO3 + "package p; message B { A y = 2; /* c */ map<int32,.p.B> x=1; } message A {}";
 
-        assertThat(parse(text).canonicalText(true)).isEqualTo("""
+        assertThat(parse(text).canonicalText(true))
+                .isEqualTo(
+                        """
                 syntax = "proto3";
                 package p;
 
@@ -62,7 +64,9 @@ class ProtobufSchemaTest {
                 message A {
                 }
                 """);
-        assertThat(descriptor(parse(ORDER.canonicalText(true))).getMessageType(0).getNestedTypeList())
+        assertThat(descriptor(parse(ORDER.canonicalText(true)))
+                        .getMessageType(0)
+                        .getNestedTypeList())
                 .extracting(DescriptorProto::getName)
                 .containsExactly("Item", "ItemsBySkuEntry", "StatesEntry", "Refund");
     }
@@ -72,12 +76,14 @@ class ProtobufSchemaTest {
         String explicit = "message M { repeated .M.AEntry a = 1;"
                 + " message AEntry { option map_entry = true; string key = 1; int32 value = 2; } }";
         assertThat(parse(PROTO3 + explicit).canonicalText(false))
-                .isEqualTo(parse(PROTO3 + "message M { map<string, int32> a = 1; }").canonicalText(false));
+                .isEqualTo(parse(PROTO3 + "message M { map<string, int32> a = 1; }")
+                        .canonicalText(false));
     }
 
     @Test
     void importsAreBuiltInOrReferencesAndUndeclaredOptionsStayInTheText() throws IOException {
-        String text = PROTO3 + """
+        String text = PROTO3
+                + """
                 import "0.proto"; import "google/type/money.proto";
                 import "confluent/meta.proto"; import "confluent/types/decimal.proto";
                 message M {
@@ -95,7 +101,10 @@ class ProtobufSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
             edition = "2023";                                     | editions are not supported
             import "pom.xml";                                     | add a reference
             message M { optional group G = 1 {} }                 | groups are not supported
@@ -122,12 +131,16 @@ class ProtobufSchemaTest {
         assertRejected(() -> parse("message M {}".repeat(3000)), "split the file");
         assertRejected(() -> parse(PROTO3 + "message M {" + "optional M m = 1;".repeat(10_000) + "}"), "not unique");
         assertRejected(() -> parse("option (a) = 1;".repeat(30_000)), "too complex");
-        assertThat(parse("//x\n".repeat(50_000) + "option go_package = '" + "a\\n".repeat(50_000) + "';").canonicalText(false))
+        assertThat(parse("//x\n".repeat(50_000) + "option go_package = '" + "a\\n".repeat(50_000) + "';")
+                        .canonicalText(false))
                 .hasSizeGreaterThan(150_000);
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
             Order        | {"amount":0,"items_by_sku":{},"states":{},"weights":[]}
             Order        | {"amount":-1,"gift_note":"","items_by_sku":{},"states":{},"card":"/w==","weights":["NaN"]}
             Order        | {"amount":1,"items_by_sku":{"é\\n":{"id":0}},"states":{"4294967295":"LOST"},"weights":[0.1]}
@@ -206,7 +219,10 @@ class ProtobufSchemaTest {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
             int32 a = 1; M m = 2; bool c = 3;   | uint64 b = 1; M m = 2; bool d = 4;  |
             string a = 1; M b = 2;              | bytes a = 1; bytes b = 2;           |
             repeated string a = 1; int32 b = 2; | string a = 1; repeated int32 b = 2; |
@@ -250,7 +266,12 @@ class ProtobufSchemaTest {
     }
 
     private static Message declarations(FileDescriptorProto file, Symbols symbols) throws IOException {
-        var bytes = file.toBuilder().clearName().clearDependency().clearPublicDependency().build().toByteString();
+        var bytes = file.toBuilder()
+                .clearName()
+                .clearDependency()
+                .clearPublicDependency()
+                .build()
+                .toByteString();
         return DynamicMessage.parseFrom(FileDescriptorProto.getDescriptor(), bytes, symbols.extensions);
     }
 

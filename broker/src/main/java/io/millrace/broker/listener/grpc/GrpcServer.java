@@ -1,6 +1,4 @@
 package io.millrace.broker.listener.grpc;
-import io.millrace.protocol.v1.SchemaServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.SchemaService;
 
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
@@ -36,6 +34,8 @@ import io.millrace.protocol.v1.RouteService;
 import io.millrace.protocol.v1.RouteServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SchedulerService;
 import io.millrace.protocol.v1.SchedulerServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.SchemaService;
+import io.millrace.protocol.v1.SchemaServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.TraceService;

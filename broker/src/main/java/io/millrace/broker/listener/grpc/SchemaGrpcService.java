@@ -1,23 +1,24 @@
 package io.millrace.broker.listener.grpc;
-import io.millrace.protocol.v1.ListSubjectVersionsResponse;
-import io.millrace.protocol.v1.CheckSchemaRequest;
-import io.millrace.protocol.v1.GetSchemaRequest;
+
+import akka.grpc.javadsl.Metadata;
 import io.millrace.api.schema.SchemaApi;
 import io.millrace.protocol.v1.AlterSchemaConfigRequest;
-import io.millrace.protocol.v1.ListSubjectVersionsRequest;
-import io.millrace.protocol.v1.SchemaConfigResponse;
-import io.millrace.protocol.v1.GetSchemaResponse;
-import java.util.concurrent.CompletionStage;
-import io.millrace.protocol.v1.GetSubjectVersionRequest;
-import io.millrace.protocol.v1.GetSchemaConfigRequest;
-import io.millrace.protocol.v1.RegisterSchemaRequest;
-import io.millrace.protocol.v1.LookUpSchemaRequest;
+import io.millrace.protocol.v1.CheckSchemaRequest;
+import io.millrace.protocol.v1.CheckSchemaResponse;
 import io.millrace.protocol.v1.DeleteSubjectRequest;
 import io.millrace.protocol.v1.DeleteSubjectResponse;
-import io.millrace.protocol.v1.CheckSchemaResponse;
-import io.millrace.protocol.v1.SubjectVersion;
-import akka.grpc.javadsl.Metadata;
+import io.millrace.protocol.v1.GetSchemaConfigRequest;
+import io.millrace.protocol.v1.GetSchemaRequest;
+import io.millrace.protocol.v1.GetSchemaResponse;
+import io.millrace.protocol.v1.GetSubjectVersionRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsResponse;
+import io.millrace.protocol.v1.LookUpSchemaRequest;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.protocol.v1.SchemaConfigResponse;
 import io.millrace.protocol.v1.SchemaServicePowerApi;
+import io.millrace.protocol.v1.SubjectVersion;
+import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link SchemaApi}. */
 final class SchemaGrpcService implements SchemaServicePowerApi {
@@ -53,7 +54,8 @@ final class SchemaGrpcService implements SchemaServicePowerApi {
     }
 
     @Override
-    public CompletionStage<ListSubjectVersionsResponse> listSubjectVersions(ListSubjectVersionsRequest request, Metadata metadata) {
+    public CompletionStage<ListSubjectVersionsResponse> listSubjectVersions(
+            ListSubjectVersionsRequest request, Metadata metadata) {
         return api.listSubjectVersions(request, CallContexts.of(metadata));
     }
 
@@ -68,7 +70,8 @@ final class SchemaGrpcService implements SchemaServicePowerApi {
     }
 
     @Override
-    public CompletionStage<SchemaConfigResponse> alterSchemaConfig(AlterSchemaConfigRequest request, Metadata metadata) {
+    public CompletionStage<SchemaConfigResponse> alterSchemaConfig(
+            AlterSchemaConfigRequest request, Metadata metadata) {
         return api.alterSchemaConfig(request, CallContexts.of(metadata));
     }
 }

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.http;
-import akka.http.javadsl.model.AttributeKey;
 
+import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.StatusCodes;
@@ -33,8 +33,8 @@ final class ErrorResponses {
             return of(httpException.status, httpException.reason, String.valueOf(httpException.getMessage()));
         }
         HttpErrors.HttpError error = HttpErrors.of(thrown);
-        HttpResponse response = of(
-                error.status(), new ErrorBody(error.reason(), error.message(), ProtoJson.errorData(error.data())));
+        HttpResponse response =
+                of(error.status(), new ErrorBody(error.reason(), error.message(), ProtoJson.errorData(error.data())));
         return response.status().equals(StatusCodes.UNAUTHORIZED) ? response.addHeaders(CHALLENGES) : response;
     }
 

@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.http;
-import akka.http.javadsl.model.Uri;
 
 import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.Uri;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.millrace.api.request.RequestContext;
 import java.util.ArrayList;

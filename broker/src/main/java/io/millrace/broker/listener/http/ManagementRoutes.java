@@ -91,7 +91,8 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                 body = ((HttpEntity.Strict) request.entity()).getData().utf8String(); // see ManagementServer
             }
             return endpoint.handler()
-                    .handle(new HttpEndpoint.Request(ManagementServer.callerOf(request), parameters, request.getUri(), body));
+                    .handle(new HttpEndpoint.Request(
+                            ManagementServer.callerOf(request), parameters, request.getUri(), body));
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -114,7 +115,8 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                     "requests from web pages need the header " + BrowserSessions.TOKEN_HEADER);
         }
         MediaType type = request.entity().getContentType().mediaType();
-        boolean isJson = type.isApplication() && (type.subType().equals("json") || type.subType().endsWith("+json"));
+        boolean isJson = type.isApplication()
+                && (type.subType().equals("json") || type.subType().endsWith("+json"));
         if (!isJson && !request.method().equals(HttpMethods.DELETE)) {
             throw new ErrorResponses.HttpException(
                     415, "UNSUPPORTED_MEDIA_TYPE", "the request must have Content-Type: application/json");

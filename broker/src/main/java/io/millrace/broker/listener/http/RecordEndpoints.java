@@ -1,5 +1,4 @@
 package io.millrace.broker.listener.http;
-import io.millrace.api.schema.PayloadDecoder;
 
 import akka.NotUsed;
 import akka.http.javadsl.model.ContentTypes;
@@ -13,6 +12,7 @@ import io.millrace.api.memory.OutboundResponse;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.produce.ProduceApi;
 import io.millrace.api.request.RequestContext;
+import io.millrace.api.schema.PayloadDecoder;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -58,7 +58,8 @@ final class RecordEndpoints {
                         (request, caller) -> charged(
                                 apis, caller, account -> fetch(apis.fetch(), request.toBuilder(), caller, account))),
                 HttpEndpoint.query("/api/v1/actions/decode-payloads", request -> apis.schemas()
-                                .decodePayloads(Json.read(request.body(), PayloadDecoder.Request.class), request.caller())
+                                .decodePayloads(
+                                        Json.read(request.body(), PayloadDecoder.Request.class), request.caller())
                                 .thenApply(Json::ok))
                         .returning(PayloadDecoder.Response.class));
     }

@@ -1,42 +1,42 @@
 package io.millrace.broker.listener.http;
-import io.millrace.node.error.SchemaErrorCode;
-import java.util.function.Function;
+
 import akka.http.javadsl.model.ContentTypes;
-import akka.http.javadsl.model.HttpMethods;
-import java.util.concurrent.CompletableFuture;
-import java.util.List;
-import java.util.Set;
 import akka.http.javadsl.model.HttpEntities;
-import java.util.function.Predicate;
-import java.util.Optional;
-import java.util.LinkedHashMap;
-import java.util.concurrent.CompletionStage;
-import java.util.stream.Stream;
-import java.util.Map;
-import io.millrace.api.schema.SchemaApi;
-import java.util.ArrayList;
+import akka.http.javadsl.model.HttpMethod;
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpResponse;
+import akka.stream.javadsl.Source;
+import akka.util.ByteString;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.concurrent.CompletionException;
+import com.google.rpc.Code;
+import io.millrace.api.schema.SchemaApi;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.protocol.v1.AlterSchemaConfigRequest;
-import io.millrace.protocol.v1.GetSchemaConfigRequest;
-import io.millrace.protocol.v1.ListSubjectVersionsRequest;
-import io.millrace.protocol.v1.GetSubjectVersionRequest;
-import io.millrace.protocol.v1.GetSchemaRequest;
-import io.millrace.protocol.v1.DeleteSubjectResponse;
-import io.millrace.protocol.v1.DeleteSubjectRequest;
 import io.millrace.protocol.v1.CheckSchemaRequest;
+import io.millrace.protocol.v1.DeleteSubjectRequest;
+import io.millrace.protocol.v1.DeleteSubjectResponse;
+import io.millrace.protocol.v1.GetSchemaConfigRequest;
+import io.millrace.protocol.v1.GetSchemaRequest;
+import io.millrace.protocol.v1.GetSubjectVersionRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsRequest;
 import io.millrace.protocol.v1.LookUpSchemaRequest;
 import io.millrace.protocol.v1.RegisterSchemaRequest;
-import io.millrace.protocol.v1.SubjectVersion;
 import io.millrace.protocol.v1.SchemaConfig;
 import io.millrace.protocol.v1.SchemaDefinition;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import akka.stream.javadsl.Source;
-import akka.http.javadsl.model.HttpMethod;
-import akka.http.javadsl.model.HttpResponse;
-import com.google.rpc.Code;
-import akka.util.ByteString;
+import io.millrace.protocol.v1.SubjectVersion;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The REST API of Confluent's Schema Registry, written from its public documentation. It only translates, and
@@ -44,7 +44,6 @@ import akka.util.ByteString;
  */
 final class RegistryEndpoints {
     private static final String VERSION = "/subjects/{subject}/versions/{version}";
-    
 
     /** A handler whose result is a complete response, or else the content of a JSON response. */
     private interface Handler {
@@ -160,8 +159,10 @@ final class RegistryEndpoints {
 
     private CompletionStage<ObjectNode> getSchema(RegistryRequest request) {
         int id = request.id();
-        return request.call(api::getSchema, GetSchemaRequest.newBuilder().setId(id).build())
-                .thenCompose(found -> withSchema(object(), request, id, found.getSchema().getDefinition()));
+        return request.call(
+                        api::getSchema, GetSchemaRequest.newBuilder().setId(id).build())
+                .thenCompose(found ->
+                        withSchema(object(), request, id, found.getSchema().getDefinition()));
     }
 
     private CompletionStage<ObjectNode> getVersion(RegistryRequest request) {
@@ -195,8 +196,9 @@ final class RegistryEndpoints {
     private CompletionStage<?> listVersions(RegistryRequest request) {
         return find(request, request.subject(), 0)
                 .thenCompose(exists -> list(request, listing(request).setSubject(request.subject())))
-                .thenApply(versions -> request.page(versions.filter(each -> each.getDeleted() || !request.flag("deletedOnly"))
-                        .map(SubjectVersion::getVersion)));
+                .thenApply(versions ->
+                        request.page(versions.filter(each -> each.getDeleted() || !request.flag("deletedOnly"))
+                                .map(SubjectVersion::getVersion)));
     }
 
     private CompletionStage<?> listUses(RegistryRequest request, Function<SubjectVersion, ?> view) {
@@ -207,16 +209,19 @@ final class RegistryEndpoints {
 
     /** Streams the response, so that it never holds all texts in memory. */
     private CompletionStage<?> listSchemas(RegistryRequest request) {
-        return list(request, listing(request).setLatestOnly(request.flag("latestOnly"))).thenApply(versions -> {
-            Source<ByteString, ?> array = Source.from(request.page(versions))
-                    .mapAsync(1, listed -> find(request, listed.getSubject(), listed.getVersion())
-                            .thenCompose(found -> toJson(request, found))
-                            .thenApply(json -> ByteString.fromArrayUnsafe(Json.bytes(json)))
-                            .exceptionally(RegistryEndpoints::skipDeleted))
-                    .filter(ByteString::nonEmpty)
-                    .intersperse(ByteString.fromString("["), ByteString.fromString(","), ByteString.fromString("]"));
-            return HttpResponse.create().withEntity(HttpEntities.createChunked(ContentTypes.APPLICATION_JSON, array));
-        });
+        return list(request, listing(request).setLatestOnly(request.flag("latestOnly")))
+                .thenApply(versions -> {
+                    Source<ByteString, ?> array = Source.from(request.page(versions))
+                            .mapAsync(1, listed -> find(request, listed.getSubject(), listed.getVersion())
+                                    .thenCompose(found -> toJson(request, found))
+                                    .thenApply(json -> ByteString.fromArrayUnsafe(Json.bytes(json)))
+                                    .exceptionally(RegistryEndpoints::skipDeleted))
+                            .filter(ByteString::nonEmpty)
+                            .intersperse(
+                                    ByteString.fromString("["), ByteString.fromString(","), ByteString.fromString("]"));
+                    return HttpResponse.create()
+                            .withEntity(HttpEntities.createChunked(ContentTypes.APPLICATION_JSON, array));
+                });
     }
 
     /** Skips a version that was deleted after the listing. Other errors abort the response. */
@@ -237,7 +242,8 @@ final class RegistryEndpoints {
             RegistryRequest request, ListSubjectVersionsRequest.Builder listing) {
         String prefix = request.subjectPrefix();
         return request.call(api::listSubjectVersions, listing.build()).thenCompose(page -> {
-            var matches = page.getVersionsList().stream().filter(each -> each.getSubject().startsWith(prefix));
+            var matches = page.getVersionsList().stream()
+                    .filter(each -> each.getSubject().startsWith(prefix));
             return page.getNextPageToken().isEmpty()
                     ? CompletableFuture.completedFuture(matches)
                     : list(request, listing.setPageToken(page.getNextPageToken()))
@@ -246,10 +252,13 @@ final class RegistryEndpoints {
     }
 
     private CompletionStage<ObjectNode> getConfig(RegistryRequest request) {
-        return settings(request, SchemaErrorCode.NO_SUBJECT_CONFIG, own -> own.hasCompatibility() || own.hasNormalize()).thenApply(config -> {
-            ObjectNode json = object().put("compatibilityLevel", config.getCompatibility().name());
-            return config.getNormalize() ? json.put("normalize", true) : json;
-        });
+        return settings(request, SchemaErrorCode.NO_SUBJECT_CONFIG, own -> own.hasCompatibility() || own.hasNormalize())
+                .thenApply(config -> {
+                    ObjectNode json = object().put(
+                                    "compatibilityLevel",
+                                    config.getCompatibility().name());
+                    return config.getNormalize() ? json.put("normalize", true) : json;
+                });
     }
 
     private CompletionStage<ObjectNode> getMode(RegistryRequest request) {
@@ -257,26 +266,30 @@ final class RegistryEndpoints {
                 .thenApply(config -> object().put("mode", config.getMode().name()));
     }
 
-    private CompletionStage<SchemaConfig> settings(RegistryRequest request, SchemaErrorCode code, Predicate<SchemaConfig> isSet) {
+    private CompletionStage<SchemaConfig> settings(
+            RegistryRequest request, SchemaErrorCode code, Predicate<SchemaConfig> isSet) {
         String subject = request.subject();
         var selection = GetSchemaConfigRequest.newBuilder().setSubject(subject);
         return request.call(api::getSchemaConfig, selection.build()).thenApply(found -> {
             if (subject.isEmpty() || request.flag("defaultToGlobal") || isSet.test(found.getConfigured())) {
                 return found.getEffective();
             }
-            throw code.exception( "subject '" + subject + "' uses the registry's setting");
+            throw code.exception("subject '" + subject + "' uses the registry's setting");
         });
     }
 
     private CompletionStage<?> set(RegistryRequest request, SchemaConfig config) {
         ObjectNode echo = object();
-        config.getAllFields().forEach((field, value) ->
-                echo.putPOJO(field.getName(), value instanceof Boolean ? value : value.toString()));
+        config.getAllFields()
+                .forEach((field, value) ->
+                        echo.putPOJO(field.getName(), value instanceof Boolean ? value : value.toString()));
         return alter(request, alteration(request).setConfig(config), echo);
     }
 
     private static AlterSchemaConfigRequest.Builder alteration(RegistryRequest request) {
-        return AlterSchemaConfigRequest.newBuilder().setSubject(request.subject()).setForce(request.flag("force"));
+        return AlterSchemaConfigRequest.newBuilder()
+                .setSubject(request.subject())
+                .setForce(request.flag("force"));
     }
 
     private CompletionStage<ObjectNode> alter(

@@ -1,43 +1,52 @@
 package io.millrace.broker.listener.http;
-import io.millrace.node.error.SchemaErrorCode;
-import static io.millrace.node.error.SchemaErrorCode.SCHEMA_NOT_FOUND;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_SUBJECT;
-import static io.millrace.node.error.SchemaErrorCode.NOT_PERMITTED;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_MODE;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_COMPATIBILITY;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_VERSION;
-import static io.millrace.node.error.SchemaErrorCode.INVALID_SCHEMA;
-import java.nio.charset.StandardCharsets;
-import io.millrace.node.error.ApiError;
-import java.util.Optional;
-import java.util.stream.StreamSupport;
-import io.millrace.partition.dispatch.Tenant;
-import java.util.concurrent.CompletionStage;
-import java.util.EnumSet;
-import io.millrace.api.request.RequestContext;
-import java.util.stream.Stream;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.function.BiFunction;
-import io.millrace.partition.net.ClientText;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.Set;
-import java.util.List;
-import io.millrace.protocol.v1.SchemaConfig;
-import io.millrace.protocol.v1.SchemaReference;
-import io.millrace.protocol.v1.SchemaDefinition;
-import akka.http.scaladsl.model.IllegalUriException;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_COMPATIBILITY;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_MODE;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_SCHEMA;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_SUBJECT;
+import static io.millrace.node.error.SchemaErrorCode.INVALID_VERSION;
+import static io.millrace.node.error.SchemaErrorCode.NOT_PERMITTED;
+import static io.millrace.node.error.SchemaErrorCode.SCHEMA_NOT_FOUND;
+
 import akka.http.javadsl.model.Query;
+import akka.http.scaladsl.model.IllegalUriException;
+import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.api.request.RequestContext;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.net.ClientText;
+import io.millrace.protocol.v1.SchemaConfig;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.v1.SchemaReference;
+import java.nio.charset.StandardCharsets;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 
 /** A request to the schema registry's REST API. An accessor throws Confluent's error code if its part is invalid. */
 final class RegistryRequest {
     private static final int LATEST = -1;
-    
 
     /** Ignoring these would mislead a client, for example into believing that a rule encrypts its records. */
     private static final List<String> UNSUPPORTED_FIELDS = List.of(
-            "ruleSet", "metadata", "schemaTagsToAdd", "schemaTagsToRemove", "alias", "compatibilityGroup",
-            "compatibilityPolicy", "defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet");
+            "ruleSet",
+            "metadata",
+            "schemaTagsToAdd",
+            "schemaTagsToRemove",
+            "alias",
+            "compatibilityGroup",
+            "compatibilityPolicy",
+            "defaultMetadata",
+            "overrideMetadata",
+            "defaultRuleSet",
+            "overrideRuleSet");
 
     private final HttpEndpoint.Request http;
     private final Tenant tenant = Tenant.current();
@@ -93,7 +102,8 @@ final class RegistryRequest {
     int id() {
         return number(http.parameter(0))
                 .filter(id -> id > 0)
-                .orElseThrow(() -> SCHEMA_NOT_FOUND.exception("there is no schema with id '" + http.parameter(0) + "'"));
+                .orElseThrow(
+                        () -> SCHEMA_NOT_FOUND.exception("there is no schema with id '" + http.parameter(0) + "'"));
     }
 
     /** Returns the version in the path, -1 for the latest, or 0 if the path has none. */
@@ -149,7 +159,8 @@ final class RegistryRequest {
 
     SchemaDefinition schema() {
         var schema = SchemaDefinition.newBuilder().setText(text(body, "schema"));
-        constant("schemaType", SchemaDefinition.Type.UNRECOGNIZED, INVALID_SCHEMA).ifPresent(schema::setType);
+        constant("schemaType", SchemaDefinition.Type.UNRECOGNIZED, INVALID_SCHEMA)
+                .ifPresent(schema::setType);
         for (JsonNode reference : body.path("references")) {
             schema.addReferences(SchemaReference.newBuilder()
                     .setName(text(reference, "name"))
@@ -191,12 +202,12 @@ final class RegistryRequest {
     private <E extends Enum<E>> Optional<E> constant(String field, E unrecognized, SchemaErrorCode code) {
         String name = body.path(field).asText("");
         Set<E> valid = EnumSet.complementOf(EnumSet.of(unrecognized));
-        Optional<E> found = valid.stream().filter(value -> value.name().equalsIgnoreCase(name)).findFirst();
+        Optional<E> found = valid.stream()
+                .filter(value -> value.name().equalsIgnoreCase(name))
+                .findFirst();
         if (found.isEmpty() && !name.isEmpty()) {
             throw code.exception(field + " '" + ClientText.escape(name) + "' is invalid; use one of " + valid);
         }
         return found;
     }
-
-    
 }

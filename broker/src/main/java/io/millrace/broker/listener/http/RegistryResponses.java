@@ -1,17 +1,18 @@
 package io.millrace.broker.listener.http;
-import akka.http.javadsl.model.ContentTypes;
-import java.util.List;
-import java.util.Set;
-import java.util.Optional;
+
 import akka.http.javadsl.model.ContentType;
+import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpHeader;
-import io.millrace.protocol.v1.ErrorReason;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Iterator;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import akka.http.javadsl.model.ResponseEntity;
-import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.ResponseEntity;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.millrace.protocol.v1.ErrorReason;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 
 /** The media types and the error format of the schema registry's REST API. */
 final class RegistryResponses {
@@ -55,7 +56,8 @@ final class RegistryResponses {
                     case 500 -> 50001;
                     default -> response.status().intValue();
                 };
-        ObjectNode body = JsonNodeFactory.instance.objectNode().put("error_code", code).put("message", error.message());
+        ObjectNode body =
+                JsonNodeFactory.instance.objectNode().put("error_code", code).put("message", error.message());
         return response.withStatus(code < 1000 ? code : code / 100).withEntity(Json.bytes(body));
     }
 

@@ -1,5 +1,4 @@
 package io.millrace.broker.listener.http;
-import io.millrace.protocol.v1.SchemaServiceGrpc;
 
 import static io.millrace.broker.listener.http.Transcoder.rpc;
 
@@ -18,6 +17,7 @@ import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RouteServiceGrpc;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
+import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;

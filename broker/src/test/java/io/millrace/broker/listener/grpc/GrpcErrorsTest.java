@@ -468,7 +468,12 @@ class GrpcErrorsTest {
                         ErrorReason.TOO_MANY_SCHEDULED_MESSAGES,
                         false,
                         "limit"),
-                row(new ApiError.SchemaError(40401, "Subject not found"), Code.NOT_FOUND, ErrorReason.SCHEMA_ERROR, false, "code"),
+                row(
+                        new ApiError.SchemaError(40401, "Subject not found"),
+                        Code.NOT_FOUND,
+                        ErrorReason.SCHEMA_ERROR,
+                        false,
+                        "code"),
                 row(new ApiError.UnknownRoute("r"), Code.NOT_FOUND, ErrorReason.UNKNOWN_ROUTE, false, "route"),
                 row(
                         new ApiError.RouteAlreadyExists("r"),

@@ -1,23 +1,26 @@
 package io.millrace.broker.listener.http;
-import java.util.stream.Stream;
-import org.junit.jupiter.params.provider.CsvSource;
-import io.millrace.broker.SingleBrokerTestBase;
-import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.fasterxml.jackson.databind.JsonNode;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.millrace.node.error.ApiError;
-import java.util.Base64;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
-import java.net.http.HttpResponse;
-import java.net.http.HttpRequest;
+import io.millrace.broker.SingleBrokerTestBase;
+import io.millrace.node.error.ApiError;
 import java.net.http.HttpClient;
-import static org.assertj.core.api.Assertions.assertThat;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.Base64;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the translation of the registry's REST API. JSON is written with single quotes. See also .ci/schemas. */
 class RegistryEndpointsTest extends SingleBrokerTestBase {
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final HttpClient CLIENT = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private static final HttpClient CLIENT =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private static final String TYPE = "application/vnd.schemaregistry.v1+json";
     private static final String INT = "{'schema':'\\'int\\''}";
     private static final String LONG = "{'schema':'\\'long\\''}";
@@ -69,7 +72,9 @@ class RegistryEndpointsTest extends SingleBrokerTestBase {
 
         expect("POST /compatibility" + subject + "/versions " + LONG, "{'is_compatible':true}");
         ok("POST " + subject + "/versions " + LONG);
-        assertThat(ok("POST /compatibility" + subject + "/versions/2?verbose=True " + INT).get("messages")).hasSize(1);
+        assertThat(ok("POST /compatibility" + subject + "/versions/2?verbose=True " + INT)
+                        .get("messages"))
+                .hasSize(1);
         refused(409, "POST " + subject + "/versions {'schema':'\\'string\\''}");
         expect("GET " + subject + "/versions?offset=1&limit=-1", "[2]");
         expect("GET /schemas?subjectPrefix=a/&limit=1", "[" + first + "]");
@@ -91,13 +96,17 @@ class RegistryEndpointsTest extends SingleBrokerTestBase {
         String rest = "','schemaType':'PROTOBUF','references':[{'name':'p.proto','subject':'part','version':1}]}";
         String whole = "{'schema':'import \\'p.proto\\'; message Whole { optional Part part = 1; }" + rest;
         JsonNode id = ok("POST /subjects/whole/versions " + whole).get("id");
-        String descriptor = ok("GET /subjects/whole/versions/1?format=serialized").get("schema").asText();
+        String descriptor = ok("GET /subjects/whole/versions/1?format=serialized")
+                .get("schema")
+                .asText();
 
-        assertThat(FileDescriptorProto.parseFrom(Base64.getDecoder().decode(descriptor)).getDependencyList())
+        assertThat(FileDescriptorProto.parseFrom(Base64.getDecoder().decode(descriptor))
+                        .getDependencyList())
                 .containsExactly("p.proto");
         expect("GET /schemas/ids/" + id + "?format=serialized", "{'schema':'" + descriptor + rest);
         // Serializers with use.schema.id do this.
-        assertThat(ok("POST /subjects/whole {'schema':'" + descriptor + rest).get("id")).isEqualTo(id);
+        assertThat(ok("POST /subjects/whole {'schema':'" + descriptor + rest).get("id"))
+                .isEqualTo(id);
         assertThat(send("GET /subjects/whole/versions/1/schema").body()).contains("message Whole");
         expect("GET /subjects/part/versions/1/referencedby", "[" + id + "]");
         refused(42206, "DELETE /subjects/part");
@@ -121,24 +130,26 @@ class RegistryEndpointsTest extends SingleBrokerTestBase {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', value = {
-        "40401|GET /subjects/x/versions",
-        "40403|GET /schemas/ids/99999/versions",
-        "40403|GET /schemas/ids/0/subjects",
-        "42202|DELETE /subjects/x/versions/0",
-        "42201|POST /subjects/x/versions {'schema':{}}",
-        "42201|POST /subjects/x/versions {'schema':'{'}",
-        "42201|POST /subjects/x/versions {'schema':'{}','schemaType':'UNRECOGNIZED'}",
-        "42203|PUT /config {'compatibility':'SIDEWAYS'}",
-        "42204|PUT /mode []",
-        "42205|POST /subjects/x/versions {'schema':'{}','ruleSet':{'domainRules':[{'name':'encrypt'}]}}",
-        "42208|GET /subjects/:.other:x/versions",
-        "42208|DELETE /config/:.:",
-        "400|POST /subjects/x {",
-        "400|GET /subjects?limit=many",
-        "405|DELETE /subjects",
-        "501|GET /exporters"
-    })
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "40401|GET /subjects/x/versions",
+                "40403|GET /schemas/ids/99999/versions",
+                "40403|GET /schemas/ids/0/subjects",
+                "42202|DELETE /subjects/x/versions/0",
+                "42201|POST /subjects/x/versions {'schema':{}}",
+                "42201|POST /subjects/x/versions {'schema':'{'}",
+                "42201|POST /subjects/x/versions {'schema':'{}','schemaType':'UNRECOGNIZED'}",
+                "42203|PUT /config {'compatibility':'SIDEWAYS'}",
+                "42204|PUT /mode []",
+                "42205|POST /subjects/x/versions {'schema':'{}','ruleSet':{'domainRules':[{'name':'encrypt'}]}}",
+                "42208|GET /subjects/:.other:x/versions",
+                "42208|DELETE /config/:.:",
+                "400|POST /subjects/x {",
+                "400|GET /subjects?limit=many",
+                "405|DELETE /subjects",
+                "501|GET /exporters"
+            })
     void invalidRequestGetsTheStandardCode(int code, String line) throws Exception {
         refused(code, line);
     }
@@ -152,7 +163,9 @@ class RegistryEndpointsTest extends SingleBrokerTestBase {
 
     @Test
     void responseHasTheAcceptedType() throws Exception {
-        assertThat(send("GET /schemas/types", "Accept", "application/json").headers().firstValue("Content-Type"))
+        assertThat(send("GET /schemas/types", "Accept", "application/json")
+                        .headers()
+                        .firstValue("Content-Type"))
                 .contains("application/json");
     }
 

@@ -1,28 +1,29 @@
 package io.millrace.client.internal.admin;
-import java.util.ArrayList;
-import io.millrace.client.internal.network.Futures;
-import java.util.TreeMap;
-import java.util.List;
-import io.millrace.client.admin.SchemaVersion;
-import java.util.function.Function;
-import io.millrace.client.admin.SchemaSource;
-import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.admin.SchemaAdmin;
-import java.util.Map;
-import io.millrace.protocol.v1.SchemaConfigResponse;
-import io.millrace.protocol.v1.SubjectVersion;
-import io.millrace.protocol.v1.SchemaConfig;
-import io.millrace.protocol.v1.AlterSchemaConfigRequest;
-import io.millrace.protocol.v1.GetSchemaConfigRequest;
-import io.millrace.protocol.v1.DeleteSubjectRequest;
-import io.millrace.protocol.v1.ListSubjectVersionsRequest;
-import io.millrace.protocol.v1.GetSubjectVersionRequest;
-import io.millrace.protocol.v1.SchemaDefinition;
-import io.millrace.protocol.v1.GetSchemaRequest;
-import io.millrace.protocol.v1.CheckSchemaRequest;
-import io.millrace.protocol.v1.SchemaServiceGrpc;
-import io.millrace.protocol.v1.RegisterSchemaRequest;
+
 import io.grpc.MethodDescriptor;
+import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.client.admin.SchemaSource;
+import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.protocol.v1.AlterSchemaConfigRequest;
+import io.millrace.protocol.v1.CheckSchemaRequest;
+import io.millrace.protocol.v1.DeleteSubjectRequest;
+import io.millrace.protocol.v1.GetSchemaConfigRequest;
+import io.millrace.protocol.v1.GetSchemaRequest;
+import io.millrace.protocol.v1.GetSubjectVersionRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsRequest;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.protocol.v1.SchemaConfig;
+import io.millrace.protocol.v1.SchemaConfigResponse;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.v1.SchemaServiceGrpc;
+import io.millrace.protocol.v1.SubjectVersion;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
 
 /** The {@link SchemaAdmin} that calls {@code SchemaService}. */
 public final class DefaultSchemaAdmin implements SchemaAdmin {
@@ -70,7 +71,8 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
 
     @Override
     public List<SchemaVersion> list(String subject, boolean includeDeleted) {
-        var request = ListSubjectVersionsRequest.newBuilder().setSubject(subject).setIncludeDeleted(includeDeleted);
+        var request =
+                ListSubjectVersionsRequest.newBuilder().setSubject(subject).setIncludeDeleted(includeDeleted);
         List<SchemaVersion> versions = new ArrayList<>();
         do {
             var page = call(SchemaServiceGrpc.getListSubjectVersionsMethod(), request.build());
@@ -82,7 +84,10 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
 
     @Override
     public List<Integer> delete(String subject, int version, boolean permanent) {
-        var request = DeleteSubjectRequest.newBuilder().setSubject(subject).setVersion(version).setPermanent(permanent);
+        var request = DeleteSubjectRequest.newBuilder()
+                .setSubject(subject)
+                .setVersion(version)
+                .setPermanent(permanent);
         return Futures.await(caller.change(SchemaServiceGrpc.getDeleteSubjectMethod(), request.build(), false))
                 .getVersionsList();
     }
@@ -100,7 +105,9 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
         request.setResetCompatibility(reset.contains("compatibility")).setResetMode(reset.contains("mode"));
         settings.forEach((name, value) -> {
             var field = choose("the setting", name, SchemaConfig.getDescriptor().getFields(), it -> it.getName());
-            List<?> values = name.equals("normalize") ? List.of(true, false) : field.getEnumType().getValues();
+            List<?> values = name.equals("normalize")
+                    ? List.of(true, false)
+                    : field.getEnumType().getValues();
             request.getConfigBuilder().setField(field, choose(name, value, values, Object::toString));
         });
         return settingsOf(call(SchemaServiceGrpc.getAlterSchemaConfigMethod(), request.build()));
@@ -121,7 +128,11 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
     private static SchemaDefinition.Builder definition(SchemaSource schema) {
         var definition = SchemaDefinition.newBuilder().setText(schema.text());
         for (var used : schema.references()) {
-            definition.addReferencesBuilder().setName(used.name()).setSubject(used.subject()).setVersion(used.version());
+            definition
+                    .addReferencesBuilder()
+                    .setName(used.name())
+                    .setSubject(used.subject())
+                    .setVersion(used.version());
         }
         return definition.setType(SchemaDefinition.Type.valueOf(schema.type().name()));
     }

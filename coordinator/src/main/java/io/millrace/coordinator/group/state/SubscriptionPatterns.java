@@ -1,9 +1,9 @@
 package io.millrace.coordinator.group.state;
 
 import com.google.re2j.Pattern;
-import io.millrace.schema.format.RegularExpressions;
 import io.millrace.coordinator.group.state.TopicsSnapshot.Topic;
 import io.millrace.protocol.TopicName;
+import io.millrace.schema.format.RegularExpressions;
 import java.util.ArrayDeque;
 import java.util.BitSet;
 import java.util.Collections;

@@ -1,39 +1,40 @@
 package io.millrace.coordinator.schema.state;
-import java.util.stream.Collectors;
-import java.util.Map;
-import java.util.HashMap;
-import io.millrace.coordinator.format.SchemaReply;
-import io.millrace.coordinator.format.SubjectRevision;
-import io.millrace.protocol.v1.CheckSchemaRequest;
-import java.util.List;
-import java.security.MessageDigest;
-import java.util.NavigableSet;
-import io.millrace.protocol.v1.GetSubjectVersionRequest;
-import java.util.Comparator;
-import io.millrace.protocol.v1.ListSubjectVersionsRequest;
-import java.nio.charset.StandardCharsets;
-import io.millrace.protocol.v1.SchemaConfigResponse;
-import io.millrace.protocol.Sha256;
-import java.util.HashSet;
-import io.millrace.node.error.SchemaErrorCode;
-import java.util.TreeSet;
-import java.util.Collection;
-import java.util.Set;
+
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.format.SchemaCommand;
-import java.util.stream.Stream;
-import java.util.ArrayList;
+import io.millrace.coordinator.format.SchemaReply;
+import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
+import io.millrace.coordinator.format.StoredSchemaRecord.Version;
+import io.millrace.coordinator.format.SubjectRevision;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.protocol.Sha256;
+import io.millrace.protocol.v1.CheckSchemaRequest;
+import io.millrace.protocol.v1.GetSubjectVersionRequest;
+import io.millrace.protocol.v1.ListSubjectVersionsRequest;
 import io.millrace.protocol.v1.LookUpSchemaRequest;
 import io.millrace.protocol.v1.SchemaConfig;
-import io.millrace.protocol.v1.SchemaReference;
-import io.millrace.protocol.v1.SchemaDefinition;
-import io.millrace.protocol.v1.SubjectVersion;
-import io.millrace.schema.Schemas;
-import com.google.protobuf.ByteString;
 import io.millrace.protocol.v1.SchemaConfig.Compatibility;
 import io.millrace.protocol.v1.SchemaConfig.Mode;
-import io.millrace.coordinator.format.StoredSchemaRecord.Version;
-import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
+import io.millrace.protocol.v1.SchemaConfigResponse;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.v1.SchemaReference;
+import io.millrace.protocol.v1.SubjectVersion;
+import io.millrace.schema.Schemas;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The reads of a {@link SchemaTable}. Each result has a bounded size. A refusal is an {@code ApiException}. */
 final class SchemaQueries {
@@ -41,7 +42,10 @@ final class SchemaQueries {
     private static final int PAGE_BYTES = 1 << 20;
     private static final int ENTRY_SUBJECTS_MAX = 32;
     private static final SchemaConfig DEFAULTS = SchemaConfig.newBuilder()
-            .setCompatibility(Compatibility.BACKWARD).setMode(Mode.READWRITE).setNormalize(false).build();
+            .setCompatibility(Compatibility.BACKWARD)
+            .setMode(Mode.READWRITE)
+            .setNormalize(false)
+            .build();
 
     private final SchemaTable table;
 
@@ -50,7 +54,10 @@ final class SchemaQueries {
     }
 
     SchemaConfigResponse config(String subject) {
-        return SchemaConfigResponse.newBuilder().setConfigured(table.configured(subject)).setEffective(effective(subject)).build();
+        return SchemaConfigResponse.newBuilder()
+                .setConfigured(table.configured(subject))
+                .setEffective(effective(subject))
+                .build();
     }
 
     SchemaConfig effective(String subject) {
@@ -60,8 +67,9 @@ final class SchemaQueries {
     }
 
     Version latest(String subject, boolean includeDeleted) {
-        return table.latestFirst(subject, includeDeleted).findFirst().orElseThrow(
-                () -> SchemaErrorCode.SUBJECT_NOT_FOUND.exception("Subject '" + subject + "' not found"));
+        return table.latestFirst(subject, includeDeleted)
+                .findFirst()
+                .orElseThrow(() -> SchemaErrorCode.SUBJECT_NOT_FOUND.exception("Subject '" + subject + "' not found"));
     }
 
     /** @param number 0 or -1 for the latest */
@@ -69,22 +77,30 @@ final class SchemaQueries {
         Version latest = latest(subject, includeDeleted);
         Version found = number <= 0 ? latest : table.versions(subject).get(number);
         if (found == null || (found.getDeleted() && !includeDeleted)) {
-            throw SchemaErrorCode.VERSION_NOT_FOUND.exception("Version " + number + " not found in subject '" + subject + "'");
+            throw SchemaErrorCode.VERSION_NOT_FOUND.exception(
+                    "Version " + number + " not found in subject '" + subject + "'");
         }
         return found;
     }
 
     SubjectVersion get(GetSubjectVersionRequest request) {
         Version found = version(request.getSubject(), request.getVersion(), request.getIncludeDeleted());
-        return describe(found).addAllReferencedBy(
-                table.referrers(found).filter(it -> !it.getDeleted()).map(Version::getId).distinct().toList()).build();
+        return describe(found)
+                .addAllReferencedBy(table.referrers(found)
+                        .filter(it -> !it.getDeleted())
+                        .map(Version::getId)
+                        .distinct()
+                        .toList())
+                .build();
     }
 
     SubjectVersion.Builder lookUp(LookUpSchemaRequest request) {
-        String subject = latest(request.getSubject(), request.getIncludeDeleted()).getSubject();
+        String subject =
+                latest(request.getSubject(), request.getIncludeDeleted()).getSubject();
         return describe(matching(subject, identify(request.getSchema()), request.getIncludeDeleted())
                 .min(Comparator.comparing(Version::getDeleted))
-                .orElseThrow(() -> SchemaErrorCode.SCHEMA_NOT_FOUND.exception("Schema not found in subject '" + subject + "'")));
+                .orElseThrow(() ->
+                        SchemaErrorCode.SCHEMA_NOT_FOUND.exception("Schema not found in subject '" + subject + "'")));
     }
 
     Stream<Version> matching(String subject, Schema schema, boolean includeDeleted) {
@@ -98,16 +114,22 @@ final class SchemaQueries {
      */
     Schema identify(SchemaDefinition definition) {
         Schema.Builder schema = Schema.newBuilder();
-        SchemaDefinition.Builder bound = schema.getDefinitionBuilder().setType(definition.getType()).setText(definition.getText());
+        SchemaDefinition.Builder bound =
+                schema.getDefinitionBuilder().setType(definition.getType()).setText(definition.getText());
         List<Object> parts = new ArrayList<>(List.of(definition.getTypeValue(), definition.getText()));
         for (SchemaReference reference : definition.getReferencesList()) {
             Version target = target(reference, reference.getVersion() > 0);
-            bound.addReferencesBuilder().setName(reference.getName()).setSubject(target.getSubject()).setVersion(target.getVersion());
+            bound.addReferencesBuilder()
+                    .setName(reference.getName())
+                    .setSubject(target.getSubject())
+                    .setVersion(target.getVersion());
             schema.addReferenceIds(target.getId());
             parts.addAll(List.of(reference.getName(), target.getSubject(), target.getVersion(), target.getId()));
         }
         MessageDigest digest = Sha256.newDigest();
-        parts.stream().map(String::valueOf).forEach(it -> digest.update((it.length() + ":" + it).getBytes(StandardCharsets.UTF_8)));
+        parts.stream()
+                .map(String::valueOf)
+                .forEach(it -> digest.update((it.length() + ":" + it).getBytes(StandardCharsets.UTF_8)));
         return schema.setFingerprint(ByteString.copyFrom(digest.digest())).build();
     }
 
@@ -115,8 +137,9 @@ final class SchemaQueries {
         try {
             return version(reference.getSubject(), reference.getVersion(), includeDeleted);
         } catch (ApiException e) {
-            throw SchemaErrorCode.INVALID_SCHEMA.exception("Invalid schema: it refers to "
-                    + name(reference.getSubject(), reference.getVersion()) + ", which does not exist; register that first");
+            throw SchemaErrorCode.INVALID_SCHEMA.exception(
+                    "Invalid schema: it refers to " + name(reference.getSubject(), reference.getVersion())
+                            + ", which does not exist; register that first");
         }
     }
 
@@ -132,13 +155,17 @@ final class SchemaQueries {
     SubjectRevision revision(String subject, Schema schema, int number) {
         SchemaConfig config = effective(subject);
         var revision = SubjectRevision.newBuilder().setConfig(config).addAllReferenceIds(schema.getReferenceIdsList());
-        int count = switch (config.getCompatibility()) {
-            case NONE -> 0;
-            case BACKWARD, FORWARD, FULL -> 1;
-            default -> Integer.MAX_VALUE;
-        };
-        Stream<Version> versions = number == 0 ? table.latestFirst(subject, false) : Stream.of(version(subject, number, false));
-        versions.limit(count).forEach(it -> revision.addComparedBuilder().setVersion(it.getVersion()).setId(it.getId()));
+        int count =
+                switch (config.getCompatibility()) {
+                    case NONE -> 0;
+                    case BACKWARD, FORWARD, FULL -> 1;
+                    default -> Integer.MAX_VALUE;
+                };
+        Stream<Version> versions =
+                number == 0 ? table.latestFirst(subject, false) : Stream.of(version(subject, number, false));
+        versions.limit(count).forEach(it -> revision.addComparedBuilder()
+                .setVersion(it.getVersion())
+                .setId(it.getId()));
         return revision.build();
     }
 
@@ -162,10 +189,18 @@ final class SchemaQueries {
         Map<String, Set<Integer>> idsBySubject = new HashMap<>();
         for (SubjectVersion key : keys) {
             Schema schema = table.schema(key.getId());
-            boolean exists = schema.hasDefinition() && (key.getSubject().isEmpty() || idsBySubject
-                    .computeIfAbsent(key.getSubject(), it -> table.latestFirst(it, false).map(Version::getId).collect(Collectors.toSet()))
-                    .contains(key.getId()));
-            probed.addSizes(exists ? schema.getSerializedSize() + (int) addDependencies(schema, new HashSet<>(), SchemaReply.Entry.newBuilder()) : 0);
+            boolean exists = schema.hasDefinition()
+                    && (key.getSubject().isEmpty()
+                            || idsBySubject
+                                    .computeIfAbsent(key.getSubject(), it -> table.latestFirst(it, false)
+                                            .map(Version::getId)
+                                            .collect(Collectors.toSet()))
+                                    .contains(key.getId()));
+            probed.addSizes(
+                    exists
+                            ? schema.getSerializedSize()
+                                    + (int) addDependencies(schema, new HashSet<>(), SchemaReply.Entry.newBuilder())
+                            : 0);
         }
         return probed.build();
     }
@@ -173,7 +208,9 @@ final class SchemaQueries {
     private SchemaReply.Entry entry(Schema schema) {
         SchemaReply.Entry.Builder entry = SchemaReply.Entry.newBuilder();
         entry.getSchemaBuilder().setDefinition(schema.getDefinition());
-        table.versionsWithId(schema.getId()).stream().limit(ENTRY_SUBJECTS_MAX).forEach(it -> entry.addSubjects(it.getSubject()));
+        table.versionsWithId(schema.getId()).stream()
+                .limit(ENTRY_SUBJECTS_MAX)
+                .forEach(it -> entry.addSubjects(it.getSubject()));
         if (addDependencies(schema, new HashSet<>(), entry) > Schemas.RESOLVED_BYTES_MAX) {
             throw tooManyDependencies();
         }
@@ -190,9 +227,13 @@ final class SchemaQueries {
                     throw tooManyDependencies();
                 }
                 Schema used = table.schema(schema.getReferenceIds(i));
-                bytes += addDependencies(used, names, entry) + used.getDefinition().getSerializedSize();
-                entry.addDependencySubjects(reference.getSubject()).getSchemaBuilder().addDependenciesBuilder()
-                        .setName(reference.getName()).setText(used.getDefinition().getText());
+                bytes += addDependencies(used, names, entry)
+                        + used.getDefinition().getSerializedSize();
+                entry.addDependencySubjects(reference.getSubject())
+                        .getSchemaBuilder()
+                        .addDependenciesBuilder()
+                        .setName(reference.getName())
+                        .setText(used.getDefinition().getText());
             }
         }
         return bytes;
@@ -205,12 +246,15 @@ final class SchemaQueries {
 
     SchemaReply.Page list(SchemaCommand.ListVersions command) {
         ListSubjectVersionsRequest filter = command.getFilter();
-        NavigableSet<String> subjects = filter.getSubject().isEmpty() ? table.subjects() : new TreeSet<>(Set.of(filter.getSubject()));
+        NavigableSet<String> subjects =
+                filter.getSubject().isEmpty() ? table.subjects() : new TreeSet<>(Set.of(filter.getSubject()));
         SchemaReply.Page.Builder page = SchemaReply.Page.newBuilder();
         for (String subject : subjects.tailSet(command.getAfterSubject())) {
             int after = subject.equals(command.getAfterSubject()) ? command.getAfterVersion() : 0;
             Collection<Version> versions = filter.getLatestOnly()
-                    ? table.latestFirst(subject, filter.getIncludeDeleted()).limit(after == 0 ? 1 : 0).toList()
+                    ? table.latestFirst(subject, filter.getIncludeDeleted())
+                            .limit(after == 0 ? 1 : 0)
+                            .toList()
                     : table.versions(subject).tailMap(after, false).values();
             for (Version version : versions) {
                 if (page.getVersionsCount() == PAGE_VERSIONS) {
@@ -218,7 +262,8 @@ final class SchemaQueries {
                 } else if ((filter.getIncludeDeleted() || !version.getDeleted())
                         && (filter.getId() == 0 || filter.getId() == version.getId())) {
                     var type = table.schema(version.getId()).getDefinition().getType();
-                    page.addVersions(summary(version).setSchema(SchemaDefinition.newBuilder().setType(type)));
+                    page.addVersions(summary(version)
+                            .setSchema(SchemaDefinition.newBuilder().setType(type)));
                 }
             }
         }
@@ -228,15 +273,18 @@ final class SchemaQueries {
     SubjectVersion.Builder describe(Version version) {
         Schema schema = table.schema(version.getId());
         if (!schema.hasDefinition()) {
-            throw SchemaErrorCode.STORE_ERROR.exception("The record of schema " + version.getId()
-                    + " is damaged; import the schema again with this id");
+            throw SchemaErrorCode.STORE_ERROR.exception(
+                    "The record of schema " + version.getId() + " is damaged; import the schema again with this id");
         }
         return summary(version).setSchema(schema.getDefinition());
     }
 
     private static SubjectVersion.Builder summary(Version version) {
-        return SubjectVersion.newBuilder().setSubject(version.getSubject()).setVersion(version.getVersion())
-                .setId(version.getId()).setDeleted(version.getDeleted());
+        return SubjectVersion.newBuilder()
+                .setSubject(version.getSubject())
+                .setVersion(version.getVersion())
+                .setId(version.getId())
+                .setDeleted(version.getDeleted());
     }
 
     static String name(String subject, int version) {

@@ -1,38 +1,39 @@
 package io.millrace.coordinator.schema.state;
-import io.millrace.protocol.v1.SchemaConfigResponse;
-import io.millrace.node.error.ApiException;
-import io.millrace.protocol.v1.RegisterSchemaRequest;
-import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.coordinator.format.SchemaCommand;
-import io.millrace.coordinator.runtime.KeyedRecord;
-import io.millrace.protocol.v1.DeleteSubjectRequest;
-import java.util.OptionalLong;
+
+import com.google.protobuf.UnknownFieldSet;
 import io.millrace.controller.metadata.ClusterMetadata;
-import java.util.Set;
-import io.millrace.protocol.v1.AlterSchemaConfigRequest;
-import io.millrace.node.capacity.Capacity;
-import io.millrace.node.error.SchemaErrorCode;
-import java.util.LinkedHashSet;
+import io.millrace.coordinator.format.SchemaCommand;
+import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.StoredSchemaRecord;
-import io.millrace.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.coordinator.format.StoredSchemaRecord.Counter;
+import io.millrace.coordinator.format.StoredSchemaRecord.Deletion;
+import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
+import io.millrace.coordinator.format.StoredSchemaRecord.Settings;
+import io.millrace.coordinator.format.StoredSchemaRecord.Version;
 import io.millrace.coordinator.format.SubjectRevision;
-import java.util.ArrayList;
-import java.util.List;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.protocol.v1.AlterSchemaConfigRequest;
+import io.millrace.protocol.v1.DeleteSubjectRequest;
 import io.millrace.protocol.v1.DeleteSubjectResponse;
-import io.millrace.coordinator.format.SchemaReply;
-import java.util.Optional;
-import io.millrace.coordinator.runtime.StateChange;
-import com.google.protobuf.UnknownFieldSet;
-import io.millrace.coordinator.runtime.Decision;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.SchemaConfig;
 import io.millrace.protocol.v1.SchemaConfig.Mode;
-import io.millrace.coordinator.format.StoredSchemaRecord.Counter;
-import io.millrace.coordinator.format.StoredSchemaRecord.Settings;
-import io.millrace.coordinator.format.StoredSchemaRecord.Deletion;
-import io.millrace.coordinator.format.StoredSchemaRecord.Version;
-import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
+import io.millrace.protocol.v1.SchemaConfigResponse;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
 
 /**
  * The schema registry (decision 070). Pass the log to {@link #replay} first. Only {@link #size} is thread-safe.
@@ -42,7 +43,8 @@ import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
  */
 public final class SchemaStateMachine
         implements CoordinatorStateMachine<SchemaCommand, KeyedRecord<StoredSchemaRecord>, SchemaReply> {
-    public static final StoredSchemaRecord BARRIER = StoredSchemaRecord.newBuilder().setBarrier(true).build();
+    public static final StoredSchemaRecord BARRIER =
+            StoredSchemaRecord.newBuilder().setBarrier(true).build();
 
     /** The ids to skip after a disaster recovery, because records may carry ids from the lost part of the log. */
     static final int IDS_PER_RECOVERY = 1_000_000;
@@ -63,7 +65,9 @@ public final class SchemaStateMachine
     }
 
     public static SchemaReply rejected(ApiError error) {
-        return SchemaReply.newBuilder().setRejected(CommonMessages.encode(error)).build();
+        return SchemaReply.newBuilder()
+                .setRejected(CommonMessages.encode(error))
+                .build();
     }
 
     public void replay(KeyedRecord<StoredSchemaRecord> record) {
@@ -81,14 +85,16 @@ public final class SchemaStateMachine
     }
 
     @Override
-    public Decision<KeyedRecord<StoredSchemaRecord>, SchemaReply> handle(SchemaCommand command, Owner caller, long nowMillis) {
+    public Decision<KeyedRecord<StoredSchemaRecord>, SchemaReply> handle(
+            SchemaCommand command, Owner caller, long nowMillis) {
         SchemaReply reply;
         try {
             reply = dispatch(command, caller).build();
         } catch (ApiException e) {
             reply = rejected(e.error());
         }
-        boolean foundById = reply.hasResolved() && reply.getResolved().getEntriesList().stream().allMatch(SchemaReply.Entry::hasSchema);
+        boolean foundById = reply.hasResolved()
+                && reply.getResolved().getEntriesList().stream().allMatch(SchemaReply.Entry::hasSchema);
         foundById |= reply.hasProbed() && !reply.getProbed().getSizesList().contains(0);
         if (emitted.isEmpty() && !foundById) {
             emit("", BARRIER.toBuilder());
@@ -101,16 +107,22 @@ public final class SchemaStateMachine
         SchemaReply.Builder reply = SchemaReply.newBuilder();
         return switch (command.getTypeCase()) {
             case PREPARE -> reply.setPrepared(queries.prepare(command.getPrepare()));
-            case REGISTER -> register(command.getRegister().getRequest(), command.getRegister().getRevision(), caller)
-                    .map(version -> reply.setVersion(queries.describe(version)))
-                    .orElseGet(() -> reply.setStale(true));
+            case REGISTER ->
+                register(
+                                command.getRegister().getRequest(),
+                                command.getRegister().getRevision(),
+                                caller)
+                        .map(version -> reply.setVersion(queries.describe(version)))
+                        .orElseGet(() -> reply.setStale(true));
             case LOOK_UP -> reply.setVersion(queries.lookUp(command.getLookUp()));
-            case RESOLVE -> reply.setResolved(queries.resolve(command.getResolve().getIdsList()));
+            case RESOLVE ->
+                reply.setResolved(queries.resolve(command.getResolve().getIdsList()));
             case PROBE -> reply.setProbed(queries.probe(command.getProbe().getKeysList()));
             case GET_VERSION -> reply.setVersion(queries.get(command.getGetVersion()));
             case LIST_VERSIONS -> reply.setPage(queries.list(command.getListVersions()));
             case DELETE -> reply.setDeleted(delete(command.getDelete(), caller));
-            case GET_CONFIG -> reply.setConfig(queries.config(command.getGetConfig().getSubject()));
+            case GET_CONFIG ->
+                reply.setConfig(queries.config(command.getGetConfig().getSubject()));
             case ALTER_CONFIG -> reply.setConfig(alter(command.getAlterConfig(), caller));
             case TYPE_NOT_SET -> throw CommonMessages.UNKNOWN_COMMAND.asException();
         };
@@ -128,7 +140,8 @@ public final class SchemaStateMachine
             return existing;
         }
         requireWritable(subject);
-        long next = table.versions(subject).isEmpty() ? 1 : table.versions(subject).lastKey() + 1L;
+        long next =
+                table.versions(subject).isEmpty() ? 1 : table.versions(subject).lastKey() + 1L;
         long number = request.getVersion() == 0 ? next : request.getVersion();
         if (queries.effective(subject).getMode() == Mode.IMPORT) {
             permit(request.getId() != 0, "Subject '" + subject + "' is in IMPORT mode; give an id, or change the mode");
@@ -136,7 +149,8 @@ public final class SchemaStateMachine
                     ? Optional.of(add(subject, number, request.getId(), schema, caller))
                     : Optional.empty();
         }
-        permit(request.getId() == 0 && number == next,
+        permit(
+                request.getId() == 0 && number == next,
                 "Subject '" + subject + "' is not in IMPORT mode; omit the id and version, or change the mode");
         schema.getDefinition().getReferencesList().forEach(reference -> queries.target(reference, false));
         return read.equals(queries.revision(subject, schema, 0))
@@ -145,21 +159,32 @@ public final class SchemaStateMachine
     }
 
     private Version add(String subject, long number, long id, Schema content, Owner caller) {
-        permit(Math.max(id, number) <= Integer.MAX_VALUE, "The highest id or version is in use; import the schema with a lower one");
+        permit(
+                Math.max(id, number) <= Integer.MAX_VALUE,
+                "The highest id or version is in use; import the schema with a lower one");
         Schema known = table.schema((int) id);
-        permit(known.getId() == 0 || known.getFingerprint().equals(content.getFingerprint()),
+        permit(
+                known.getId() == 0 || known.getFingerprint().equals(content.getFingerprint()),
                 "The id " + id + " belongs to another schema, and can never be reassigned; use another id");
         Version old = table.versions(subject).get((int) number);
-        permit(old == null || old.getId() == id,
+        permit(
+                old == null || old.getId() == id,
                 "Another id has " + SchemaQueries.name(subject, (int) number) + "; delete that permanently first");
-        permit(old != null || table.versions(subject).size() < SUBJECT_VERSIONS_MAX,
+        permit(
+                old != null || table.versions(subject).size() < SUBJECT_VERSIONS_MAX,
                 "The subject has the maximum of " + SUBJECT_VERSIONS_MAX + " versions; delete some permanently");
-        Schema schema = content.toBuilder().setId((int) id).setAccount(caller.account()).build();
+        Schema schema =
+                content.toBuilder().setId((int) id).setAccount(caller.account()).build();
         requireSpace(caller, SchemaTable.sizeOf(subject) + (known.hasDefinition() ? 0 : SchemaTable.sizeOf(schema)));
         if (!known.hasDefinition()) {
             emit(subject, StoredSchemaRecord.newBuilder().setSchema(schema));
         }
-        Version version = Version.newBuilder().setSubject(subject).setVersion((int) number).setId((int) id).setAccount(caller.account()).build();
+        Version version = Version.newBuilder()
+                .setSubject(subject)
+                .setVersion((int) number)
+                .setId((int) id)
+                .setAccount(caller.account())
+                .build();
         emit(subject, StoredSchemaRecord.newBuilder().setVersion(version));
         return version;
     }
@@ -167,51 +192,71 @@ public final class SchemaStateMachine
     private DeleteSubjectResponse delete(DeleteSubjectRequest request, Owner caller) {
         String subject = request.getSubject();
         boolean permanent = request.getPermanent();
-        Set<Version> selected = new LinkedHashSet<>(request.getVersion() == 0 ? allVersions(subject, permanent) : List.of(oneVersion(request)));
+        Set<Version> selected = new LinkedHashSet<>(
+                request.getVersion() == 0 ? allVersions(subject, permanent) : List.of(oneVersion(request)));
         requireWritable(subject);
         Deletion.Builder deletion = Deletion.newBuilder().setSubject(subject).setPermanent(permanent);
         for (Version version : selected) {
             // A soft-deleted schema can still be read by its id, so it needs the text of its references.
             Optional<Version> referrer = table.referrers(version)
-                    .filter(it -> (permanent || !it.getDeleted()) && !selected.contains(it)).findFirst();
+                    .filter(it -> (permanent || !it.getDeleted()) && !selected.contains(it))
+                    .findFirst();
             if (referrer.isPresent()) {
-                throw SchemaErrorCode.REFERENCED.exception("Schema " + referrer.get().getId() + " refers to "
-                        + SchemaQueries.name(subject, version.getVersion()) + "; delete its versions "
-                        + (permanent ? "permanently first" : "first"));
+                throw SchemaErrorCode.REFERENCED.exception(
+                        "Schema " + referrer.get().getId() + " refers to "
+                                + SchemaQueries.name(subject, version.getVersion()) + "; delete its versions "
+                                + (permanent ? "permanently first" : "first"));
             }
             deletion.addVersions(version.getVersion());
         }
-        selected.stream().map(Version::getId).distinct()
+        selected.stream()
+                .map(Version::getId)
+                .distinct()
                 .filter(id -> permanent && selected.containsAll(table.versionsWithId(id)))
                 .forEach(deletion::addUnusedIds);
         emit(subject, StoredSchemaRecord.newBuilder().setDeletion(deletion));
         if (request.getVersion() == 0) {
-            configure(subject, table.configured(subject).toBuilder().clearCompatibility().clearNormalize(), caller);
+            configure(
+                    subject,
+                    table.configured(subject).toBuilder().clearCompatibility().clearNormalize(),
+                    caller);
         }
-        return DeleteSubjectResponse.newBuilder().addAllVersions(deletion.getVersionsList()).build();
+        return DeleteSubjectResponse.newBuilder()
+                .addAllVersions(deletion.getVersionsList())
+                .build();
     }
 
     private List<Version> allVersions(String subject, boolean permanent) {
         String name = "subject '" + queries.latest(subject, true).getSubject() + "'";
         if (hasLiveVersions(subject) == permanent) {
-            throw wrongOrder(permanent ? SchemaErrorCode.SUBJECT_NOT_SOFT_DELETED : SchemaErrorCode.SUBJECT_SOFT_DELETED, name, permanent);
+            throw wrongOrder(
+                    permanent ? SchemaErrorCode.SUBJECT_NOT_SOFT_DELETED : SchemaErrorCode.SUBJECT_SOFT_DELETED,
+                    name,
+                    permanent);
         }
-        return table.versions(subject).values().stream().filter(it -> it.getDeleted() == permanent).toList();
+        return table.versions(subject).values().stream()
+                .filter(it -> it.getDeleted() == permanent)
+                .toList();
     }
 
     private Version oneVersion(DeleteSubjectRequest request) {
         boolean permanent = request.getPermanent();
-        Version version = queries.version(request.getSubject(), request.getVersion(), permanent || request.getVersion() > 0);
+        Version version =
+                queries.version(request.getSubject(), request.getVersion(), permanent || request.getVersion() > 0);
         if (version.getDeleted() != permanent) {
-            throw wrongOrder(permanent ? SchemaErrorCode.VERSION_NOT_SOFT_DELETED : SchemaErrorCode.VERSION_SOFT_DELETED,
-                    SchemaQueries.name(version.getSubject(), version.getVersion()), permanent);
+            throw wrongOrder(
+                    permanent ? SchemaErrorCode.VERSION_NOT_SOFT_DELETED : SchemaErrorCode.VERSION_SOFT_DELETED,
+                    SchemaQueries.name(version.getSubject(), version.getVersion()),
+                    permanent);
         }
         return version;
     }
 
     private static ApiException wrongOrder(SchemaErrorCode code, String name, boolean permanent) {
-        return code.exception("Cannot delete " + name + (permanent
-                ? " permanently; soft-delete it first" : ", which is already soft-deleted; delete it permanently"));
+        return code.exception("Cannot delete " + name
+                + (permanent
+                        ? " permanently; soft-delete it first"
+                        : ", which is already soft-deleted; delete it permanently"));
     }
 
     private SchemaConfigResponse alter(AlterSchemaConfigRequest request, Owner caller) {
@@ -231,7 +276,8 @@ public final class SchemaStateMachine
             }
             if (next.getMode() == Mode.IMPORT && old.getMode() != Mode.IMPORT && !request.getForce()) {
                 Set<String> affected = subject.isEmpty() ? table.subjects() : Set.of(subject);
-                permit(affected.stream().noneMatch(this::hasLiveVersions),
+                permit(
+                        affected.stream().noneMatch(this::hasLiveVersions),
                         "Cannot change to IMPORT mode while versions exist; delete them, or use force");
             }
             requireSpace(caller, subject.isEmpty() || old.getSerializedSize() > 0 ? 0 : SchemaTable.sizeOf(subject));
@@ -241,7 +287,8 @@ public final class SchemaStateMachine
     }
 
     private void configure(String subject, SchemaConfig.Builder config, Owner caller) {
-        var settings = Settings.newBuilder().setSubject(subject).setConfig(config).setAccount(caller.account());
+        var settings =
+                Settings.newBuilder().setSubject(subject).setConfig(config).setAccount(caller.account());
         emit(subject, StoredSchemaRecord.newBuilder().setSettings(settings));
     }
 
@@ -280,7 +327,8 @@ public final class SchemaStateMachine
     }
 
     @Override
-    public StateChange<KeyedRecord<StoredSchemaRecord>, SchemaReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
+    public StateChange<KeyedRecord<StoredSchemaRecord>, SchemaReply> metadataChanged(
+            ClusterMetadata metadata, long nowMillis) {
         long recoveries = metadata.recoveryCount() - table.counter().getRecoveries();
         if (recoveries > 0) {
             Counter.Builder counter = Counter.newBuilder()

@@ -1,27 +1,28 @@
 package io.millrace.coordinator.schema.state;
+
+import com.google.protobuf.ByteString;
+import io.millrace.coordinator.format.StoredSchemaRecord;
+import io.millrace.coordinator.format.StoredSchemaRecord.Counter;
+import io.millrace.coordinator.format.StoredSchemaRecord.Deletion;
+import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
+import io.millrace.coordinator.format.StoredSchemaRecord.Settings;
+import io.millrace.coordinator.format.StoredSchemaRecord.Version;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.v1.SchemaConfig;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
-import java.util.Map;
-import io.millrace.node.capacity.Capacity;
-import java.util.HashMap;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import io.millrace.coordinator.format.StoredSchemaRecord;
-import java.util.Comparator;
-import java.util.Collections;
 import org.jspecify.annotations.Nullable;
-import java.util.TreeMap;
-import java.util.Optional;
-import io.millrace.node.capacity.Owner;
-import java.util.Objects;
-import io.millrace.protocol.v1.SchemaConfig;
-import com.google.protobuf.ByteString;
-import io.millrace.coordinator.format.StoredSchemaRecord.Counter;
-import io.millrace.coordinator.format.StoredSchemaRecord.Settings;
-import io.millrace.coordinator.format.StoredSchemaRecord.Deletion;
-import io.millrace.coordinator.format.StoredSchemaRecord.Version;
-import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
 
 /**
  * The registry's state, which only records change. A truncated log starts with records about entries that its
@@ -75,7 +76,9 @@ final class SchemaTable {
 
     Stream<Version> latestFirst(String subject, boolean includeDeleted) {
         // A stream of the descending map's values would first count them.
-        return versions(subject).descendingKeySet().stream().map(versions(subject)::get).filter(it -> includeDeleted || !it.getDeleted());
+        return versions(subject).descendingKeySet().stream()
+                .map(versions(subject)::get)
+                .filter(it -> includeDeleted || !it.getDeleted());
     }
 
     Set<Version> versionsWithId(int id) {
@@ -121,7 +124,9 @@ final class SchemaTable {
             targets(old).forEach(target -> removeFrom(referrers, target, old.getId()));
         }
         bytes.add(Owner.ofAccount(schema.getAccount()), sizeOf(schema));
-        targets(schema).forEach(it -> referrers.computeIfAbsent(it, key -> new TreeSet<>()).add(schema.getId()));
+        targets(schema)
+                .forEach(it ->
+                        referrers.computeIfAbsent(it, key -> new TreeSet<>()).add(schema.getId()));
         idsByFingerprint.merge(schema.getFingerprint(), schema.getId(), Math::min);
         lastId = Math.max(lastId, schema.getId());
     }
@@ -129,7 +134,9 @@ final class SchemaTable {
     private void put(Version version) {
         remove(version.getSubject(), version.getVersion());
         subjects.computeIfAbsent(version.getSubject(), key -> new TreeMap<>()).put(version.getVersion(), version);
-        versionsById.computeIfAbsent(version.getId(), key -> new TreeSet<>(ORDER)).add(version);
+        versionsById
+                .computeIfAbsent(version.getId(), key -> new TreeSet<>(ORDER))
+                .add(version);
         bytes.add(Owner.ofAccount(version.getAccount()), sizeOf(version.getSubject()));
         lastId = Math.max(lastId, version.getId());
     }
@@ -175,7 +182,8 @@ final class SchemaTable {
     }
 
     private static Stream<Target> targets(Schema schema) {
-        return schema.getDefinition().getReferencesList().stream().map(it -> new Target(it.getSubject(), it.getVersion()));
+        return schema.getDefinition().getReferencesList().stream()
+                .map(it -> new Target(it.getSubject(), it.getVersion()));
     }
 
     static long sizeOf(Schema schema) {
@@ -210,8 +218,10 @@ final class SchemaTable {
         }
         String subject = key.substring(SUBJECT_KEY.length());
         return Stream.concat(
-                Stream.ofNullable(settings.get(subject)).map(it -> StoredSchemaRecord.newBuilder().setSettings(it)),
-                versions(subject).values().stream().map(it -> StoredSchemaRecord.newBuilder().setVersion(it)));
+                Stream.ofNullable(settings.get(subject))
+                        .map(it -> StoredSchemaRecord.newBuilder().setSettings(it)),
+                versions(subject).values().stream()
+                        .map(it -> StoredSchemaRecord.newBuilder().setVersion(it)));
     }
 
     private static int idOf(String key) {

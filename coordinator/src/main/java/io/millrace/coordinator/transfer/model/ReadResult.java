@@ -1,9 +1,9 @@
 package io.millrace.coordinator.transfer.model;
-import io.millrace.protocol.record.RecordLimits;
 
 import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.List;
 
@@ -39,6 +39,10 @@ public record ReadResult(
 
     /** Returns the approximate heap size of the records, without their batches. */
     public long heapBytes() {
-        return sizeBytesBelow(nextOffset) + RecordLimits.OBJECT_BYTES * records.stream().mapToLong(it -> 1 + it.headers().size()).sum();
+        return sizeBytesBelow(nextOffset)
+                + RecordLimits.OBJECT_BYTES
+                        * records.stream()
+                                .mapToLong(it -> 1 + it.headers().size())
+                                .sum();
     }
 }

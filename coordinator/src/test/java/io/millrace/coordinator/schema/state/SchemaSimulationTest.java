@@ -1,39 +1,41 @@
 package io.millrace.coordinator.schema.state;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.millrace.coordinator.runtime.KeyedRecord;
-import io.millrace.coordinator.format.SchemaReply;
-import java.util.Objects;
-import io.millrace.coordinator.format.StoredSchemaRecord;
-import io.millrace.coordinator.simulation.RuntimeBug;
-import org.junit.jupiter.api.Test;
-import java.util.HashSet;
-import io.millrace.coordinator.schema.SchemaCoordinator;
-import java.util.Comparator;
-import java.util.List;
-import org.junit.jupiter.params.provider.EnumSource;
-import java.util.function.Consumer;
-import io.millrace.protocol.v1.RegisterSchemaRequest;
-import java.util.HashMap;
-import io.millrace.coordinator.format.SchemaCommand;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.stream.Collectors;
-import java.util.Set;
-import java.util.Random;
-import java.util.stream.IntStream;
-import io.millrace.coordinator.simulation.SimulatedNetwork;
-import io.millrace.coordinator.simulation.SimulatedCoordinator;
-import static io.millrace.coordinator.schema.state.SchemaCommands.resolve;
-import static io.millrace.coordinator.schema.state.SchemaCommands.mode;
-import static io.millrace.coordinator.schema.state.SchemaCommands.delete;
-import static io.millrace.coordinator.schema.state.SchemaCommands.commit;
-import static io.millrace.coordinator.schema.state.SchemaCommands.prepare;
-import static io.millrace.coordinator.schema.state.SchemaCommands.schema;
+
 import static io.millrace.coordinator.schema.state.SchemaCommands.LIST;
-import io.millrace.protocol.v1.SchemaConfig.Mode;
-import static org.assertj.core.api.Assertions.catchThrowable;
-import static org.assertj.core.api.Assertions.assertThatCode;
+import static io.millrace.coordinator.schema.state.SchemaCommands.commit;
+import static io.millrace.coordinator.schema.state.SchemaCommands.delete;
+import static io.millrace.coordinator.schema.state.SchemaCommands.mode;
+import static io.millrace.coordinator.schema.state.SchemaCommands.prepare;
+import static io.millrace.coordinator.schema.state.SchemaCommands.resolve;
+import static io.millrace.coordinator.schema.state.SchemaCommands.schema;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.millrace.coordinator.format.SchemaCommand;
+import io.millrace.coordinator.format.SchemaReply;
+import io.millrace.coordinator.format.StoredSchemaRecord;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.schema.SchemaCoordinator;
+import io.millrace.coordinator.simulation.RuntimeBug;
+import io.millrace.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.coordinator.simulation.SimulatedNetwork;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.protocol.v1.SchemaConfig.Mode;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Concurrent registrations, imports, deletions and reads, with failovers that also interrupt checkpoints. */
 class SchemaSimulationTest {
@@ -92,20 +94,44 @@ class SchemaSimulationTest {
         Simulation(int seed, Bug bug) {
             this.bug = bug;
             this.network = new SimulatedNetwork(seed);
-            var planted = new RuntimeBug<KeyedRecord<StoredSchemaRecord>>(bug == Bug.RESPONDS_BEFORE_COMMIT, false, false, false,
+            var planted = new RuntimeBug<KeyedRecord<StoredSchemaRecord>>(
+                    bug == Bug.RESPONDS_BEFORE_COMMIT,
+                    false,
+                    false,
+                    false,
                     it -> bug == Bug.NO_BARRIER && it.value().hasBarrier(),
                     it -> it.value().hasSchema()
-                            ? bug == Bug.CHECKPOINT_OMITS_FINGERPRINTS && !it.value().getSchema().hasDefinition()
-                            : bug == Bug.CHECKPOINT_OMITS_DELETED_VERSIONS && it.value().getVersion().getDeleted());
-            this.coordinator = new SimulatedCoordinator<>(network, new SchemaCoordinator(1 << 20), planted, (effect, done) -> {}, it -> onCommitted(it.value()));
+                            ? bug == Bug.CHECKPOINT_OMITS_FINGERPRINTS
+                                    && !it.value().getSchema().hasDefinition()
+                            : bug == Bug.CHECKPOINT_OMITS_DELETED_VERSIONS
+                                    && it.value().getVersion().getDeleted());
+            this.coordinator = new SimulatedCoordinator<>(
+                    network,
+                    new SchemaCoordinator(1 << 20),
+                    planted,
+                    (effect, done) -> {},
+                    it -> onCommitted(it.value()));
         }
 
         void run() {
             Random random = network.random;
-            coordinator.start(new SchemaStateMachine(1 << 20).handle(mode(IMPORTED, Mode.IMPORT, false), 0).records(), 400);
+            coordinator.start(
+                    new SchemaStateMachine(1 << 20)
+                            .handle(mode(IMPORTED, Mode.IMPORT, false), 0)
+                            .records(),
+                    400);
             network.faultEvery(30, () -> register(schema(network.pick(List.of("a", "b")), "s" + random.nextInt(60))));
-            network.faultEvery(100, () -> register(schema(IMPORTED, "s" + random.nextInt(60)).setId(1 + random.nextInt(50))));
-            network.faultEvery(40, () -> send(delete(network.pick(List.of("a", "b", IMPORTED)), random.nextInt(5) - 1, random.nextBoolean()), reply -> {}));
+            network.faultEvery(
+                    100,
+                    () -> register(schema(IMPORTED, "s" + random.nextInt(60)).setId(1 + random.nextInt(50))));
+            network.faultEvery(
+                    40,
+                    () -> send(
+                            delete(
+                                    network.pick(List.of("a", "b", IMPORTED)),
+                                    random.nextInt(5) - 1,
+                                    random.nextBoolean()),
+                            reply -> {}));
             if (bug != Bug.RESPONDS_BEFORE_COMMIT) {
                 network.every(60, this::read);
             }
@@ -114,7 +140,11 @@ class SchemaSimulationTest {
             network.runFor(3_000);
             assertThat(unfinished).as("progress").isZero();
             for (int id : texts.keySet()) {
-                var schema = coordinator.inspect(resolve(id)).getResolved().getEntries(0).getSchema();
+                var schema = coordinator
+                        .inspect(resolve(id))
+                        .getResolved()
+                        .getEntries(0)
+                        .getSchema();
                 boolean used = committed.stream().anyMatch(row -> row.id() == id);
                 assertThat(schema.getDefinition().getText()).as("durable").isEqualTo(used ? texts.get(id) : "");
             }
@@ -155,33 +185,44 @@ class SchemaSimulationTest {
         }
 
         private void observe(int id, String text) {
-            assertThat(texts.computeIfAbsent(id, key -> text)).as("one schema per id").isEqualTo(text);
+            assertThat(texts.computeIfAbsent(id, key -> text))
+                    .as("one schema per id")
+                    .isEqualTo(text);
         }
 
         private void read() {
             int start = history.size() - 1;
             network.<SchemaReply>callUntilDone(respond -> coordinator.read(LIST, respond), reply -> {
                 Set<Row> seen = reply.getPage().getVersionsList().stream()
-                        .map(it -> new Row(it.getSubject(), it.getVersion(), it.getId(), it.getDeleted())).collect(Collectors.toSet());
+                        .map(it -> new Row(it.getSubject(), it.getVersion(), it.getId(), it.getDeleted()))
+                        .collect(Collectors.toSet());
                 assertThat(history.lastIndexOf(seen)).as("linearizable").isGreaterThanOrEqualTo(start);
             });
         }
 
         private void onCommitted(StoredSchemaRecord record) {
             if (record.hasSchema()) {
-                observe(record.getSchema().getId(), record.getSchema().getDefinition().getText());
+                observe(
+                        record.getSchema().getId(),
+                        record.getSchema().getDefinition().getText());
             } else if (record.hasVersion()) {
                 var added = record.getVersion();
                 String text = Objects.requireNonNull(texts.get(added.getId()));
-                List<Integer> live = committed.stream().filter(it -> it.subject().equals(added.getSubject()) && !it.deleted())
-                        .sorted(Comparator.comparingInt(Row::version).reversed()).map(Row::id).toList();
+                List<Integer> live = committed.stream()
+                        .filter(it -> it.subject().equals(added.getSubject()) && !it.deleted())
+                        .sorted(Comparator.comparingInt(Row::version).reversed())
+                        .map(Row::id)
+                        .toList();
                 assertThat(live).as("no duplicate").doesNotContain(added.getId());
-                assertThat(added.getSubject().equals(IMPORTED) || live.isEmpty() || isCompatible(text, live.get(0))).as("compatible").isTrue();
+                assertThat(added.getSubject().equals(IMPORTED) || live.isEmpty() || isCompatible(text, live.get(0)))
+                        .as("compatible")
+                        .isTrue();
                 committed.add(new Row(added.getSubject(), added.getVersion(), added.getId(), false));
             }
             var deletion = record.getDeletion();
             for (Row row : List.copyOf(committed)) {
-                if (row.subject().equals(deletion.getSubject()) && deletion.getVersionsList().contains(row.version())) {
+                if (row.subject().equals(deletion.getSubject())
+                        && deletion.getVersionsList().contains(row.version())) {
                     committed.remove(row);
                     if (!deletion.getPermanent()) {
                         committed.add(new Row(row.subject(), row.version(), row.id(), true));

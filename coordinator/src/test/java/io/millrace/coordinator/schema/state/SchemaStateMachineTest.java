@@ -1,31 +1,33 @@
 package io.millrace.coordinator.schema.state;
-import java.util.TreeMap;
-import io.millrace.coordinator.runtime.KeyedRecord;
-import io.millrace.coordinator.format.SchemaReply;
-import java.util.Random;
-import org.junit.jupiter.api.Test;
-import java.util.List;
-import io.millrace.coordinator.format.StoredSchemaRecord;
-import io.millrace.protocol.v1.RegisterSchemaRequest;
-import java.util.Optional;
-import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.capacity.Owner;
-import java.util.stream.Stream;
-import io.millrace.coordinator.format.SchemaCommand;
-import java.util.ArrayList;
-import io.millrace.node.error.ApiError;
-import io.millrace.protocol.v1.SubjectVersion;
-import java.util.stream.IntStream;
-import io.millrace.controller.metadata.ClusterMetadata;
-import static io.millrace.coordinator.schema.state.SchemaCommands.resolve;
-import static io.millrace.coordinator.schema.state.SchemaCommands.mode;
-import static io.millrace.coordinator.schema.state.SchemaCommands.delete;
-import static io.millrace.coordinator.schema.state.SchemaCommands.commit;
-import static io.millrace.coordinator.schema.state.SchemaCommands.prepare;
-import static io.millrace.coordinator.schema.state.SchemaCommands.schema;
+
 import static io.millrace.coordinator.schema.state.SchemaCommands.LIST;
-import io.millrace.protocol.v1.SchemaConfig.Mode;
+import static io.millrace.coordinator.schema.state.SchemaCommands.commit;
+import static io.millrace.coordinator.schema.state.SchemaCommands.delete;
+import static io.millrace.coordinator.schema.state.SchemaCommands.mode;
+import static io.millrace.coordinator.schema.state.SchemaCommands.prepare;
+import static io.millrace.coordinator.schema.state.SchemaCommands.resolve;
+import static io.millrace.coordinator.schema.state.SchemaCommands.schema;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.SchemaCommand;
+import io.millrace.coordinator.format.SchemaReply;
+import io.millrace.coordinator.format.StoredSchemaRecord;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.protocol.v1.SchemaConfig.Mode;
+import io.millrace.protocol.v1.SubjectVersion;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 
 class SchemaStateMachineTest {
     private static final int BYTES_MAX = 8 << 20;
@@ -46,8 +48,14 @@ class SchemaStateMachineTest {
     void deletionIsSoftAndThenPermanent() {
         assertThat(outcome(delete("a", 0, false))).isEqualTo("40401");
         register(schema("a", "x"));
-        assertThat(Stream.of(delete("a", 2, false), delete("a", 1, true), delete("a", 0, true), delete("a", -1, false),
-                        delete("a", 1, false), delete("a", 0, false)).map(this::outcome))
+        assertThat(Stream.of(
+                                delete("a", 2, false),
+                                delete("a", 1, true),
+                                delete("a", 0, true),
+                                delete("a", -1, false),
+                                delete("a", 1, false),
+                                delete("a", 0, false))
+                        .map(this::outcome))
                 .containsExactly("40402", "40407", "40405", "DELETED", "40406", "40404");
         assertThat(send(resolve(1)).getResolved().getEntries(0).hasSchema()).isTrue();
         assertThat(register(schema("a", "x"))).isEqualTo("v2 id1");
@@ -62,7 +70,12 @@ class SchemaStateMachineTest {
         register(schema("base", "b"));
         register(schema("base", "refers to its own subject", "base"));
         register(schema("a", "x", "base"));
-        assertThat(Stream.of(delete("base", 0, false), delete("a", 0, false), delete("base", 0, false), delete("base", 0, true)).map(this::outcome))
+        assertThat(Stream.of(
+                                delete("base", 0, false),
+                                delete("a", 0, false),
+                                delete("base", 0, false),
+                                delete("base", 0, true))
+                        .map(this::outcome))
                 .containsExactly("42206", "DELETED", "DELETED", "42206");
         assertThat(register(schema("a", "x", "base"))).isEqualTo("42201");
         purge("a");
@@ -99,9 +112,15 @@ class SchemaStateMachineTest {
     void importKeepsIdsAndVersions() {
         assertThat(register(schema("a", "x").setId(7))).isEqualTo("42205");
         send(mode("a", Mode.IMPORT, false));
-        assertThat(Stream.of(schema("a", "x").setId(70).setVersion(5), schema("a", "x").setId(70).setVersion(5),
-                        schema("a", "x").setId(9).setVersion(2), schema("a", "y").setId(9), schema("a", "y").setId(10).setVersion(2),
-                        schema("a", "y"), schema("b", "y")).map(this::register))
+        assertThat(Stream.of(
+                                schema("a", "x").setId(70).setVersion(5),
+                                schema("a", "x").setId(70).setVersion(5),
+                                schema("a", "x").setId(9).setVersion(2),
+                                schema("a", "y").setId(9),
+                                schema("a", "y").setId(10).setVersion(2),
+                                schema("a", "y"),
+                                schema("b", "y"))
+                        .map(this::register))
                 .containsExactly("v5 id70", "v5 id70", "v2 id9", "42205", "42205", "42205", "v1 id71");
         assertThat(outcome(mode("", Mode.IMPORT, false))).isEqualTo("42205");
         register(schema("a", "last").setId(Integer.MAX_VALUE));
@@ -111,7 +130,8 @@ class SchemaStateMachineTest {
     @Test
     void eachRecoverySkipsIdsOnce() {
         register(schema("a", "x"));
-        ClusterMetadata recovered = ClusterMetadata.EMPTY.recovered("c", 1, new TreeMap<>(), ClusterMetadata.INDEXES_PER_RECOVERY);
+        ClusterMetadata recovered =
+                ClusterMetadata.EMPTY.recovered("c", 1, new TreeMap<>(), ClusterMetadata.INDEXES_PER_RECOVERY);
         log.addAll(machine.metadataChanged(recovered, 0).records());
         machine = load(checkpoint(machine));
         assertThat(machine.metadataChanged(recovered, 0).records()).isEmpty();
@@ -127,12 +147,17 @@ class SchemaStateMachineTest {
         purge("s7");
         assertThat(register(schema("more", large))).isEqualTo("v1 id9");
         assertThat(send(resolve(1, 2, 3, 4)).getResolved().getEntriesCount()).isEqualTo(2);
-        assertThat(outcome(prepare(schema("a", "x", "s0", "s1", "s2", "s3", "s4")))).isEqualTo("42201");
+        assertThat(outcome(prepare(schema("a", "x", "s0", "s1", "s2", "s3", "s4"))))
+                .isEqualTo("42201");
 
         caller = Owner.NONE;
         register(schema("c0", "x"));
         IntStream.range(0, 100).forEach(i -> register(schema("c" + (i + 1), "x", "c" + i)));
-        assertThat(send(prepare(schema("a", "x", "c99"))).getPrepared().getEntry().getDependencySubjectsList()).startsWith("c0", "c1");
+        assertThat(send(prepare(schema("a", "x", "c99")))
+                        .getPrepared()
+                        .getEntry()
+                        .getDependencySubjectsList())
+                .startsWith("c0", "c1");
         assertThat(outcome(prepare(schema("a", "x", "c100")))).isEqualTo("42201");
     }
 
@@ -143,7 +168,9 @@ class SchemaStateMachineTest {
         assertThat(send(LIST).getPage().getMore()).isTrue();
         var next = LIST.toBuilder();
         next.getListVersionsBuilder().setAfterSubject("a").setAfterVersion(1_000);
-        assertThat(send(next.build()).getPage().getVersionsList()).map(SubjectVersion::getVersion).containsExactly(1_001, 1);
+        assertThat(send(next.build()).getPage().getVersionsList())
+                .map(SubjectVersion::getVersion)
+                .containsExactly(1_001, 1);
     }
 
     @Test
@@ -164,7 +191,8 @@ class SchemaStateMachineTest {
             log.subList(0, Math.max(0, start - random.nextInt(30))).clear();
             SchemaStateMachine loaded = load(log);
             assertThat(checkpoint(loaded)).isEqualTo(checkpoint(machine));
-            assertThat(loaded.capacities().get(0).used()).isEqualTo(machine.capacities().get(0).used());
+            assertThat(loaded.capacities().get(0).used())
+                    .isEqualTo(machine.capacities().get(0).used());
         }
     }
 
@@ -176,7 +204,8 @@ class SchemaStateMachineTest {
 
     private static List<KeyedRecord<StoredSchemaRecord>> checkpoint(SchemaStateMachine source) {
         return Stream.iterate(source.keyAfter(""), Optional::isPresent, key -> key.flatMap(source::keyAfter))
-                .flatMap(key -> source.snapshot(key.orElseThrow()).stream()).toList();
+                .flatMap(key -> source.snapshot(key.orElseThrow()).stream())
+                .toList();
     }
 
     private void purge(String subject) {
@@ -192,9 +221,14 @@ class SchemaStateMachineTest {
         SchemaReply reply = send(command);
         if (reply.hasRejected()) {
             ApiError error = CommonMessages.decode(reply.getRejected());
-            return error instanceof ApiError.SchemaError refusal ? String.valueOf(refusal.code()) : error.reason().name();
+            return error instanceof ApiError.SchemaError refusal
+                    ? String.valueOf(refusal.code())
+                    : error.reason().name();
         }
-        return reply.hasVersion() ? "v" + reply.getVersion().getVersion() + " id" + reply.getVersion().getId() : reply.getTypeCase().name();
+        return reply.hasVersion()
+                ? "v" + reply.getVersion().getVersion() + " id"
+                        + reply.getVersion().getId()
+                : reply.getTypeCase().name();
     }
 
     private SchemaReply send(SchemaCommand command) {

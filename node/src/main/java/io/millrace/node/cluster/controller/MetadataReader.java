@@ -1,17 +1,18 @@
 package io.millrace.node.cluster.controller;
-import java.util.concurrent.CompletableFuture;
+
 import akka.actor.typed.ActorRef;
-import java.util.concurrent.TimeUnit;
 import akka.actor.typed.ActorSystem;
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.node.error.ApiError;
-import java.util.concurrent.CompletionStage;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.message.ReadOutcome;
-import io.millrace.controller.quorum.MetadataView;
 import akka.actor.typed.javadsl.AskPattern;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.error.ApiError;
 import io.millrace.partition.pacing.Backoff;
+import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 
 /** Linearizable reads of the cluster metadata (Raft thesis §6.4). They write nothing. Thread-safe. */
 public final class MetadataReader {

@@ -1,21 +1,24 @@
 package io.millrace.node.cluster.controller;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import org.junit.jupiter.api.Test;
+import akka.actor.testkit.typed.javadsl.TestProbe;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.controller.metadata.ClusterMetadata;
-import org.junit.jupiter.api.AfterAll;
-import akka.actor.testkit.typed.javadsl.TestProbe;
-import java.util.Optional;
 import io.millrace.partition.raft.message.ReadOutcome;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.assertThat;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
 
 class MetadataReaderTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
+    private static final ActorTestKit KIT =
+            ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
 
     private final TestProbe<ReplicaMessage> replica = KIT.createTestProbe();
     private final MetadataView view = new MetadataView();

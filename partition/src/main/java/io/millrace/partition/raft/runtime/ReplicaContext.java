@@ -1,7 +1,6 @@
 package io.millrace.partition.raft.runtime;
-import akka.actor.typed.DispatcherSelector;
-import io.millrace.partition.raft.routing.ReplicaId;
 
+import akka.actor.typed.DispatcherSelector;
 import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
@@ -11,6 +10,7 @@ import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.transport.PeerTransport;
 import java.util.function.LongSupplier;
 

@@ -85,7 +85,9 @@ final class AclHandlers {
                         .setErrorCode(filter.error().code())
                         .setErrorMessage(filter.error().message())
                         .setResources(DescribeAclsResponse.aclsResources(listed.getAclsList().stream()
-                                .map(AclConversions::fromProto).filter(AclHandlers::existsInKafka).map(AclHandlers::toKafka)
+                                .map(AclConversions::fromProto)
+                                .filter(AclHandlers::existsInKafka)
+                                .map(AclHandlers::toKafka)
                                 .filter(rule -> matches(filter, rule))
                                 .toList())));
     }
@@ -128,7 +130,9 @@ final class AclHandlers {
         List<Parsed<AclBindingFilter>> filters =
                 data.filters().stream().map(one -> Parsed.of(() -> filter(one))).toList();
         return security.deleteMatchingAcls(
-                        rule -> existsInKafka(rule) && matching(filters, toKafka(rule)).findAny().isPresent(), request.context())
+                        rule -> existsInKafka(rule)
+                                && matching(filters, toKafka(rule)).findAny().isPresent(),
+                        request.context())
                 .thenApply(deleted -> {
                     List<DeleteAclsFilterResult> results = filters.stream()
                             .map(filter -> new DeleteAclsFilterResult()

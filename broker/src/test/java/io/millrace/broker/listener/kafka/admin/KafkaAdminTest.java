@@ -1,12 +1,4 @@
 package io.millrace.broker.listener.kafka.admin;
-import io.millrace.protocol.v1.ListAclsRequest;
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.Principal;
-import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.v1.SecurityServiceGrpc;
-import io.millrace.protocol.v1.CreateAclsRequest;
-import io.millrace.protocol.security.AclConversions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -15,6 +7,14 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.millrace.api.security.SecurityApi;
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.ListAclsRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterConfigsResponseData;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsRequestData;
@@ -645,12 +645,14 @@ class KafkaAdminTest {
         var security = SecurityServiceGrpc.newBlockingStub(broker.channel());
         var rule = AclConversions.toProto(Acl.allow(Principal.user("sam"), Operation.READ, Resource.subject("s")));
         security.createAcls(CreateAclsRequest.newBuilder().addAcls(rule).build());
-        var filter = new AclBindingFilter(ResourcePatternFilter.ANY,
+        var filter = new AclBindingFilter(
+                ResourcePatternFilter.ANY,
                 new AccessControlEntryFilter("User:sam", null, AclOperation.ANY, AclPermissionType.ANY));
 
         assertThat(admin.describeAcls(filter).values().get()).isEmpty();
         assertThat(admin.deleteAcls(List.of(filter)).all().get()).isEmpty();
-        assertThat(security.listAcls(ListAclsRequest.getDefaultInstance()).getAclsList()).contains(rule);
+        assertThat(security.listAcls(ListAclsRequest.getDefaultInstance()).getAclsList())
+                .contains(rule);
     }
 
     /** Returns the properties of a client that authenticates with a certificate. */
