@@ -107,14 +107,31 @@ class AvroSchemaTest {
     }
 
     @Test
+    void invalidDefaultCountsAsNone() {
+        String text = "{'type':'record','name':'R','namespace':'my-db.1x','fields':[%s]}";
+        for (String field : List.of("'type':'string','default':null", "'type':'R','default':{}")) {
+            ParsedSchema schema = avro(text.replace("%s", "{'name':'a'," + field + "}"));
+            assertThat(schema.canonicalText(true)).contains(json(field), "my-db.1x");
+            assertThat(problems(schema, avro(text.replace("%s", "")))).contains("default is invalid");
+            assertThatThrownBy(() -> schema.fromJson("{}", "")).isInstanceOf(SchemaException.class);
+        }
+    }
+
+    @Test
+    void onlyIdenticalRedefinitionsAreAccepted() {
+        String first = "{'type':'record','name':'X','fields':[{'name':'o','type':" + ORDER + "}]}";
+        String second = first.replace("'X'", "'Y'");
+        assertThat(problems(avro("['X','Y']", first, second), avro(second))).isEmpty();
+        assertThat(avro(second, first).canonicalText(true)).contains("shop.Order");
+        assertThatThrownBy(() -> avro("['X','Y']", first, second.replace("'long'", "'int'")))
+                .hasMessageContaining("shop.Order has two definitions");
+    }
+
+    @Test
     void invalidSchemasAreRejected() {
         assertThatThrownBy(() -> avro("['shop.Order']")).hasMessageContaining("shop.Order is undefined");
         assertThatThrownBy(() -> avro("[{'type':'map','values':'shop.Order'}," + ORDER + "]"))
                 .hasMessageContaining("define it first");
-        assertThatThrownBy(() -> avro(ORDER.replace("'default':'B'", "'default':1")))
-                .hasMessageContaining("default of field state");
-        assertThatThrownBy(() -> avro("{'type':'record','name':'R','fields':[{'name':'r','type':'R','default':{}}]}"))
-                .hasMessageContaining("nesting");
         assertThatThrownBy(() -> avro("[".repeat(100_000))).hasMessageContaining("nesting");
         assertThatThrownBy(() -> avro(" ".repeat(Schemas.TEXT_BYTES_MAX + 1))).hasMessageContaining("the limit is");
     }

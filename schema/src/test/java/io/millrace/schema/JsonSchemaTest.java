@@ -104,6 +104,23 @@ class JsonSchemaTest {
     }
 
     @ParameterizedTest
+    @ValueSource(strings = {"^[a-z.]{1,256}$", "^.{1,512}$", "^([a-z0-9]{1,63}[.]){1,5}[a-z]{2,6}$"})
+    void ordinaryPatternsAcceptManyStrings(String pattern) {
+        ParsedSchema schema = schema("{'items':{'pattern':'" + pattern + "'}}");
+        validate(schema, "[" + repeat(300, "'abcdefghijklmnop.com'") + "]");
+        assertThatThrownBy(() -> validate(schema, "['']")).hasMessageContaining("does not match");
+    }
+
+    @Test
+    void slowPatternsAreCharged() {
+        String invalid = "{'pattern':'(?i)THIS" + "[B-\\u1c7f]".repeat(140) + "('}";
+        assertThatThrownBy(() -> schema("{'anyOf':[" + repeat(20, invalid) + "]}"))
+                .hasMessageContaining("too complex");
+        assertThatThrownBy(() -> validate(schema("{'pattern':'.{1,500}b'}"), "'" + "a".repeat(5000) + "'"))
+                .hasMessageContaining("too complex");
+    }
+
+    @ParameterizedTest
     @ValueSource(ints = {50, 3000})
     void exponentialReferencesAreBounded(int levels) {
         String text = "{'$ref':'#/$defs/d" + levels + "','$defs':{'d0':{'type':'integer'},"

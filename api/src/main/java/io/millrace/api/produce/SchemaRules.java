@@ -19,6 +19,10 @@ public final class SchemaRules {
     /** In the units of {@link Budget}. The last record may exceed it. */
     private static final long WORK_MAX = 128 << 20;
 
+    private static final long WORK_PER_REQUEST = 2 << 20;
+    private static final long WORK_PER_PAYLOAD = 1 << 10;
+    private static final long WORK_PER_BYTE = 128;
+
     private static final int PROBLEM_LENGTH_MAX = 200;
 
     /** The rule for keys or for values. The subject is empty if any subject will do. */
@@ -28,6 +32,7 @@ public final class SchemaRules {
     private @Nullable Rule keys;
     private @Nullable Rule values;
     private long work;
+    private long allowance = WORK_PER_REQUEST;
     private int refusals;
 
     SchemaRules(SchemaLookup lookup) {
@@ -90,13 +95,14 @@ public final class SchemaRules {
         if (status == Status.UNKNOWN) {
             String where = rule.subject().isEmpty() ? "" : " under the subject " + rule.subject();
             return refuse(rule, "schema id " + id + " is not registered" + where + "; register the schema");
-        } else if (status == Status.OVER_LIMIT || work >= WORK_MAX) {
+        } else if (status == Status.OVER_LIMIT || work >= Math.min(allowance, WORK_MAX)) {
             return refuse(rule, "the request needs too many schemas or too much validation work; send smaller batches");
         } else if (!rule.checksPayload() || lookup.hasPending()) {
             return Optional.empty();
         } else if (schema == null) {
             return refuse(rule, "this broker cannot parse schema " + id + "; register a new version");
         }
+        allowance += WORK_PER_PAYLOAD + WORK_PER_BYTE * data.size();
         Budget budget = Budget.forPayload(data.size());
         try {
             schema.validate(WireFormat.payload(data), budget);

@@ -18,8 +18,8 @@ import java.util.List;
 final class CompatibilityCheck {
     private static final int PROBLEMS_MAX = 50;
 
-    /** Limits the earlier versions of one check to 25 MB. */
-    private static final int UNITS_PER_PARSED_BYTE = 4;
+    /** Limits the earlier versions of one check, which it parses one at a time, to 800 MB. */
+    private static final int HEAP_BYTES_PER_UNIT = 8;
 
     private final SchemaDefinition canonical;
     private final ParsedSchema parsed;
@@ -46,6 +46,10 @@ final class CompatibilityCheck {
 
     SchemaDefinition canonical() {
         return canonical;
+    }
+
+    long heapBytes() {
+        return parsed.heapBytes();
     }
 
     SubjectRevision revision() {
@@ -84,8 +88,8 @@ final class CompatibilityCheck {
             problems.add("the schema type is " + canonical.getType() + ", but that of " + version + " is " + type);
             return;
         }
-        budget.spend((long) UNITS_PER_PARSED_BYTE * earlier.getSerializedSize());
         ParsedSchema old = Schemas.parse(earlier);
+        budget.spend(old.heapBytes() / HEAP_BYTES_PER_UNIT);
         Compatibility level = revision.getConfig().getCompatibility();
         if (level != Compatibility.FORWARD && level != Compatibility.FORWARD_TRANSITIVE) {
             report("the new schema cannot read " + version, parsed.problemsReading(old, budget));

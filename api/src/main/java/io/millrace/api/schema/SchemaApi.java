@@ -51,6 +51,9 @@ import java.util.function.Supplier;
 public final class SchemaApi {
     private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors() / 2);
     private static final long BACKLOG_BYTES_MAX = 32 << 20;
+    /** Leaves room in the backlog for the later steps of a request with a large schema. */
+    private static final long PARSED_CHARGE_MAX = BACKLOG_BYTES_MAX / 4;
+
     private static final int TASK_BYTES = 1 << 10;
     private static final ApiError BUSY =
             new ApiError.Overloaded("too many schemas are being checked", BACKLOG_BYTES_MAX);
@@ -260,7 +263,8 @@ public final class SchemaApi {
                         Supplier<CompatibilityCheck> parser =
                                 () -> new CompatibilityCheck(prepared, schema.getText(), normalized);
                         return hold(prepared.getSerializedSize(), () -> compute(0, parser)
-                                .thenCompose(next));
+                                .thenCompose(check ->
+                                        hold(Math.min(check.heapBytes(), PARSED_CHARGE_MAX), () -> next.apply(check))));
                     }));
         }
 

@@ -11,9 +11,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 
-/** A registry in which every subject has one schema, Avro's int with the id 1. */
+/** A registry in which every subject has one schema, by default Avro's int, with the id 1. */
 public final class FakeSchemaSource implements SchemaSource {
+    private final String text;
     int requests;
+
+    public FakeSchemaSource() {
+        this("\"int\"");
+    }
+
+    public FakeSchemaSource(String text) {
+        this.text = text;
+    }
 
     public SchemaResolver newResolver() {
         return new SchemaResolver(this, Runnable::run, 1 << 20);
@@ -31,7 +40,7 @@ public final class FakeSchemaSource implements SchemaSource {
         return CompletableFuture.completedFuture(Map.of(
                 1,
                 ResolvedSchema.newBuilder()
-                        .setDefinition(SchemaDefinition.newBuilder().setText("\"int\""))
+                        .setDefinition(SchemaDefinition.newBuilder().setText(text))
                         .build()));
     }
 }

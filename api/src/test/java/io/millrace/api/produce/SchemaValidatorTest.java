@@ -1,4 +1,7 @@
 package io.millrace.api.produce;
+import java.util.stream.IntStream;
+import io.millrace.controller.metadata.TopicSettings;
+import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -54,5 +57,24 @@ class SchemaValidatorTest {
                 .map(ProduceResult::hasWritten)
                 .containsExactly(false, true, false, false);
         assertThat(schemas.refusals()).isEqualTo(3);
+    }
+
+    @Test
+    void workOfARequestIsProportionalToItsSize() {
+        assertThat(accepted(50_000, new byte[] {126, 0})).isEqualTo(50_000);
+        assertThat(accepted(512, new byte[] {-128, -128, 2, 0})).isBetween(1L, 200L);
+    }
+
+    private static long accepted(int records, byte[] arrayOfNulls) {
+        var source = new FakeSchemaSource("{\"type\":\"array\",\"items\":\"null\"}");
+        Bytes value = Bytes.wrap(WireFormat.frame(1, arrayOfNulls));
+        return new SchemaValidator(source.newResolver())
+                .run(() -> 0, rules -> {
+                    rules.configure("t", TopicSettings.of(Map.of("value.schema.validation", "payload")));
+                    return IntStream.range(0, records)
+                            .filter(i -> rules.check(null, value).isEmpty())
+                            .count();
+                })
+                .join();
     }
 }

@@ -27,14 +27,14 @@ final class CachingDecoder implements RecordDecoder {
     static final int SCHEMAS_MAX = 1_000;
     static final int FAILURES_MAX = 100;
     static final long RETRY_NANOS = 60_000_000_000L;
-    private static final int TEXT_BYTES_MAX = 4 << 20;
+    private static final int HEAP_BYTES_MAX = 32 << 20;
 
     private final IntFunction<SchemaAdmin.Resolved> registry;
     private final Consumer<List<String>> warnings;
     private final LongSupplier nanoClock;
     private final Map<Integer, SchemaCodec> codecs = new LinkedHashMap<>(16, 0.75f, true);
     private final Set<Integer> failedIds = new HashSet<>();
-    private int textBytes;
+    private long heapBytes;
     private long failedNanos;
     private boolean paused;
     private boolean warned;
@@ -74,9 +74,11 @@ final class CachingDecoder implements RecordDecoder {
         try {
             SchemaCodec codec = new SchemaCodec(id, registry.apply(id));
             codecs.put(id, codec);
-            textBytes += codec.sizeBytes();
-            for (var oldest = codecs.values().iterator(); codecs.size() > SCHEMAS_MAX || textBytes > TEXT_BYTES_MAX; ) {
-                textBytes -= oldest.next().sizeBytes();
+            heapBytes += codec.heapBytes();
+            // The schemas of one key and one value always fit.
+            var oldest = codecs.values().iterator();
+            while (codecs.size() > SCHEMAS_MAX || (codecs.size() > 2 && heapBytes > HEAP_BYTES_MAX)) {
+                heapBytes -= oldest.next().heapBytes();
                 oldest.remove();
             }
             return Optional.of(codec);

@@ -16,7 +16,6 @@ import java.util.function.Supplier;
 /** A converter between JSON and the records of one schema. Thread-safe. Throws {@link CliException} for bad data. */
 public final class SchemaCodec {
     private final int id;
-    private final int sizeBytes;
     private final ParsedSchema schema;
 
     public SchemaCodec(int id, SchemaAdmin.Resolved resolved) {
@@ -31,13 +30,11 @@ public final class SchemaCodec {
             message.addDependenciesBuilder().setName(used.getKey()).setText(used.getValue());
         }
         this.id = id;
-        this.sizeBytes = message.build().getSerializedSize();
         this.schema = translating(() -> Schemas.parse(message.build()));
     }
 
-    /** Returns the size of the schema's text and its dependencies. */
-    public int sizeBytes() {
-        return sizeBytes;
+    public long heapBytes() {
+        return schema.heapBytes();
     }
 
     /** Returns a framed key or value. The message name is empty, or selects a Protobuf message. */

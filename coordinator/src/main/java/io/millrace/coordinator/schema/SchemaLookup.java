@@ -18,8 +18,8 @@ public final class SchemaLookup {
     /** The limit on distinct schemas and registrations, including unknown ones. */
     public static final int KEYS_MAX = 1_000;
 
-    /** The limit on the text of cached schemas, and on that of loaded ones. The last schema may exceed it. */
-    public static final int BYTES_MAX = 4 << 20;
+    /** The limit on the memory of cached schemas, and on that of loaded ones. The last schema may exceed it. */
+    public static final int BYTES_MAX = 32 << 20;
 
     /** What is known about an id. */
     public enum Status {
@@ -32,7 +32,7 @@ public final class SchemaLookup {
     }
 
     /** @param schema null for a registration, and for a schema that this broker cannot parse */
-    public record Entry(Status status, @Nullable ParsedSchema schema, int sizeBytes) {
+    public record Entry(Status status, @Nullable ParsedSchema schema, long sizeBytes) {
         static final Entry UNKNOWN = new Entry(Status.UNKNOWN, null, 0);
         static final Entry PENDING = new Entry(Status.PENDING, null, 0);
         static final Entry OVER_LIMIT = new Entry(Status.OVER_LIMIT, null, 0);
@@ -66,6 +66,10 @@ public final class SchemaLookup {
     /** Returns whether the operation will run again, so that it must have no effect now. */
     public boolean hasPending() {
         return !pending.isEmpty();
+    }
+
+    long heldBytes() {
+        return bytes;
     }
 
     List<SchemaKey> pending() {

@@ -1,4 +1,5 @@
 package io.millrace.coordinator.schema;
+import java.util.LinkedHashSet;
 
 import io.millrace.coordinator.schema.SchemaLookup.Entry;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
@@ -15,7 +16,6 @@ import io.millrace.schema.format.SchemaException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,9 +37,11 @@ import java.util.function.LongSupplier;
 public final class SchemaResolver {
     public static final Duration REFRESH_INTERVAL = Duration.ofSeconds(30);
 
-    /** A parsed schema takes many times the size of its text. */
+    /** The limit on the text that is being loaded. */
+    static final int TEXT_BYTES_MAX = 4 << 20;
+
     private static final long CACHE_BYTES_MAX =
-            Math.max(SchemaLookup.BYTES_MAX, Runtime.getRuntime().maxMemory() / 256);
+            Math.max(SchemaLookup.BYTES_MAX, Runtime.getRuntime().maxMemory() / 16);
 
     /** A second run can need other schemas than the first, for example after a change of topic settings. */
     private static final int LOADS_MAX = 2;
@@ -52,7 +54,7 @@ public final class SchemaResolver {
     private final long cacheBytesMax;
     private final WorkBacklog waiting =
             new WorkBacklog("schema_wait_bytes", Runtime.getRuntime().maxMemory() / 16);
-    private final WorkBacklog loading = new WorkBacklog("schema_load_bytes", SchemaLookup.BYTES_MAX);
+    private final WorkBacklog loading = new WorkBacklog("schema_load_bytes", TEXT_BYTES_MAX);
     private final Map<SchemaKey, CompletableFuture<?>> inFlight = new HashMap<>();
     private final Map<SchemaKey, Entry> cache = new LinkedHashMap<>(16, 0.75f, true);
     private long cacheBytes;
@@ -69,18 +71,6 @@ public final class SchemaResolver {
         this.source = source;
         this.threads = threads;
         this.cacheBytesMax = cacheBytesMax;
-    }
-
-    /**
-     * Returns schemas for display. Ids that are unknown or beyond the limits of {@link SchemaLookup} are absent. The
-     * stage is already complete if all are cached.
-     */
-    public CompletionStage<Map<Integer, ParsedSchema>> resolve(Set<Integer> ids) {
-        return run(() -> 0, lookup -> {
-            Map<Integer, ParsedSchema> found = new HashMap<>();
-            ids.forEach(id -> Optional.ofNullable(lookup.schema(id).schema()).ifPresent(it -> found.put(id, it)));
-            return found;
-        });
     }
 
     /**
@@ -108,7 +98,8 @@ public final class SchemaResolver {
         }
         List<SchemaKey> keys = lookup.pending();
         Executor executor = Tenant.current().on(threads);
-        return waiting.track(heldBytes.getAsLong() + (long) ENTRY_BYTES * keys.size(), OVERLOADED, () -> share(
+        long bytes = heldBytes.getAsLong() + lookup.heldBytes() + (long) ENTRY_BYTES * keys.size();
+        return waiting.track(bytes, OVERLOADED, () -> share(
                                 keys, executor)
                         .thenApplyAsync(loaded -> run(heldBytes, operation, lookup.complete(loaded)), executor))
                 .thenCompose(result -> result)
@@ -165,7 +156,7 @@ public final class SchemaResolver {
         return source.sizes(missing)
                 .thenComposeAsync(
                         sizes -> {
-                            Set<Integer> ids = new HashSet<>();
+                            Set<Integer> ids = new LinkedHashSet<>();
                             long bytes = 0;
                             for (SchemaKey key : missing) {
                                 Integer size = sizes.get(key);
@@ -173,7 +164,7 @@ public final class SchemaResolver {
                                     found.put(key, Entry.UNKNOWN);
                                 } else if (!key.isSchema()) {
                                     found.put(key, add(key, new Entry(Status.REGISTERED, null, 0)));
-                                } else if (bytes < SchemaLookup.BYTES_MAX) {
+                                } else if (bytes < TEXT_BYTES_MAX) {
                                     ids.add(key.id());
                                     bytes += size;
                                 }
@@ -186,19 +177,27 @@ public final class SchemaResolver {
                         executor);
     }
 
+    /** Parses in the order of use, up to the limit of a lookup. */
     private Map<SchemaKey, Entry> parseInto(
             Map<SchemaKey, Entry> found, Set<Integer> ids, Map<Integer, ResolvedSchema> texts) {
+        long bytes = 0;
         for (int id : ids) {
             SchemaKey key = new SchemaKey(id, "");
             ResolvedSchema text = texts.get(id);
-            found.put(key, text == null ? Entry.UNKNOWN : cached(key).orElseGet(() -> add(key, parse(text))));
+            Entry entry = text == null ? Entry.UNKNOWN : cached(key).orElseGet(() -> add(key, parse(text)));
+            found.put(key, entry);
+            bytes += entry.sizeBytes();
+            if (bytes >= SchemaLookup.BYTES_MAX) {
+                break;
+            }
         }
         return found;
     }
 
     private static Entry parse(ResolvedSchema text) {
         try {
-            return new Entry(Status.REGISTERED, Schemas.parse(text), text.getSerializedSize());
+            ParsedSchema schema = Schemas.parse(text);
+            return new Entry(Status.REGISTERED, schema, schema.heapBytes());
         } catch (SchemaException e) {
             return new Entry(Status.REGISTERED, null, 0); // Another release has accepted it.
         }
@@ -211,7 +210,7 @@ public final class SchemaResolver {
     private synchronized Entry add(SchemaKey key, Entry entry) {
         evict(key);
         cache.put(key, entry);
-        cacheBytes += ENTRY_BYTES + entry.sizeBytes();
+        cacheBytes += weight(entry);
         while (cacheBytes > cacheBytesMax) {
             evict(cache.keySet().iterator().next());
         }
@@ -220,6 +219,11 @@ public final class SchemaResolver {
 
     private synchronized void evict(SchemaKey key) {
         Entry removed = cache.remove(key);
-        cacheBytes -= removed == null ? 0 : ENTRY_BYTES + removed.sizeBytes();
+        cacheBytes -= removed == null ? 0 : weight(removed);
+    }
+
+    /** One schema of any size fits, with room for its registrations. Otherwise, every request would parse it. */
+    private long weight(Entry entry) {
+        return ENTRY_BYTES + Math.min(entry.sizeBytes(), cacheBytesMax / 4 * 3);
     }
 }

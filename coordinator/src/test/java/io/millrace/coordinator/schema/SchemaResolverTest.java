@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 class SchemaResolverTest {
     private final Map<Integer, ResolvedSchema> registered = new HashMap<>();
-    private final SchemaResolver resolver = new SchemaResolver(new Registry(), Runnable::run, 1_000);
+    private final SchemaResolver resolver = new SchemaResolver(new Registry(), Runnable::run, 40_000);
     private CompletableFuture<Boolean> response = CompletableFuture.completedFuture(true);
     private int requests;
     private int reportedBytes = 1;
@@ -84,12 +84,24 @@ class SchemaResolverTest {
     @Test
     void callMayNeedMoreThanTheCacheHoldsButNotMoreThanItsLimit() {
         IntStream.rangeClosed(1, 30).forEach(this::register);
-        reportedBytes = SchemaLookup.BYTES_MAX / 20 + 1;
-        assertThat(resolver.resolve(registered.keySet()).toCompletableFuture().join())
+        reportedBytes = SchemaResolver.TEXT_BYTES_MAX / 20 + 1;
+        assertThat(resolve(List.copyOf(registered.keySet())).join())
                 .hasSize(20);
         response = new CompletableFuture<>();
         assertThat(registered.keySet().stream().filter(id -> resolve(id).isDone()))
                 .hasSizeBetween(1, 7);
+    }
+
+    @Test
+    void smallTextsThatTakeMuchMemoryAreParsedInOrderUpToTheLimit() {
+        var definition = SchemaDefinition.newBuilder()
+                .setType(SchemaDefinition.Type.JSON)
+                .setText("{\"pattern\":\"(100001){220}\"}");
+        List<Integer> ids = IntStream.range(0, 400).mapToObj(i -> 400 - i).toList();
+        ids.forEach(id -> registered.put(id, ResolvedSchema.newBuilder().setDefinition(definition).build()));
+        assertThat(resolve(ids).join()).containsKey(400).hasSizeBetween(100, 300);
+        response = new CompletableFuture<>();
+        assertThat(ids.stream().filter(id -> resolve(id).isDone())).hasSize(1);
     }
 
     private void register(int id) {
@@ -101,6 +113,14 @@ class SchemaResolverTest {
     }
 
     private CompletableFuture<Map<Integer, ParsedSchema>> resolve(int id) {
-        return resolver.resolve(Set.of(id)).toCompletableFuture();
+        return resolve(List.of(id));
+    }
+
+    private CompletableFuture<Map<Integer, ParsedSchema>> resolve(List<Integer> ids) {
+        return resolver.run(() -> 0, lookup -> {
+            Map<Integer, ParsedSchema> found = new HashMap<>();
+            ids.forEach(id -> found.computeIfAbsent(id, key -> lookup.schema(key).schema()));
+            return found;
+        });
     }
 }

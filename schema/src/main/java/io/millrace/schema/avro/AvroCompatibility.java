@@ -93,8 +93,10 @@ final class AvroCompatibility {
             add(field.schema(), sources.get(0).schema(), location);
         } else if (sources.size() > 1) {
             report(location, "AMBIGUOUS_ALIAS", "it matches several fields of the writer; remove an alias");
-        } else if (!field.hasDefaultValue()) {
-            report(location, "READER_FIELD_MISSING_DEFAULT_VALUE", "the writer lacks this field; give it a default");
+        } else if (!AvroEncoder.hasValidDefault(field, budget)) {
+            report(location, "READER_FIELD_MISSING_DEFAULT_VALUE", field.hasDefaultValue()
+                    ? "the writer lacks this field, and its default is invalid; correct it"
+                    : "the writer lacks this field; give it a default");
         }
     }
 

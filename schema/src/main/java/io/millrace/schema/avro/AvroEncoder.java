@@ -37,15 +37,26 @@ final class AvroEncoder {
         this.budget = budget;
     }
 
+    /** Throws if the defaults expand beyond the budget. */
     static void checkDefaults(Iterable<Schema> types, Budget budget) {
         for (Schema type : types) {
             for (Schema.Field field :
                     type.getType() == Schema.Type.RECORD ? type.getFields() : List.<Schema.Field>of()) {
-                if (field.hasDefaultValue()) {
-                    new AvroEncoder(budget)
-                            .value(field.schema(), Accessor.defaultValue(field), new Location(field.name(), 0, true));
-                }
+                boolean unused = hasValidDefault(field, budget);
             }
+        }
+    }
+
+    /** An invalid default counts as none, because existing registries hold many. */
+    static boolean hasValidDefault(Schema.Field field, Budget budget) {
+        try {
+            if (field.hasDefaultValue()) {
+                new AvroEncoder(budget).value(field.schema(), Accessor.defaultValue(field), new Location("", 0, true));
+            }
+            return field.hasDefaultValue();
+        } catch (SchemaException e) {
+            budget.spend(1); // Throws if the budget was the cause.
+            return false;
         }
     }
 

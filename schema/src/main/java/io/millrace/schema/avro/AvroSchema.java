@@ -71,4 +71,9 @@ public final class AvroSchema implements ParsedSchema {
         var budget = Budget.forPayload(json.length() + source.getSerializedSize());
         return new AvroEncoder(budget).encode(schema, JsonTrees.readValue(json));
     }
+
+    @Override
+    public long heapBytes() {
+        return ParsedSchema.treeBytes(source);
+    }
 }

@@ -1,4 +1,7 @@
 package io.millrace.schema.avro;
+import java.util.stream.Stream;
+import java.util.List;
+import org.apache.avro.NameValidator;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.schema.format.JsonTrees;
@@ -23,6 +26,16 @@ final class NamedTypes extends ParseContext {
 
     private final Set<String> checked = new HashSet<>();
 
+    /** Also allows hyphens and leading digits, which connectors copy from the names of databases. */
+    NamedTypes() {
+        super(new NameValidator() {
+            @Override
+            public Result validate(@Nullable String name) {
+                return UTF_VALIDATOR.validate(name == null ? null : name.replaceAll("^\\d|-", "_"));
+            }
+        });
+    }
+
     Schema parse(String text) {
         JsonNode json = JsonTrees.readSchema(text);
         checkNames(json);
@@ -44,7 +57,11 @@ final class NamedTypes extends ParseContext {
     public void put(Schema type) {
         if (type.getType() == Schema.Type.RECORD) {
             if (contains(type.getFullName())) {
-                throw new SchemaException("the type " + type.getFullName() + " is defined twice; use its name");
+                Schema earlier = getNamedSchema(type.getFullName());
+                if (earlier.getType() == Schema.Type.RECORD && outline(earlier).equals(outline(type))) {
+                    return;
+                }
+                throw new SchemaException("the type " + type.getFullName() + " has two definitions; make them equal");
             }
             Schema placeholder = placeholders.get(type.getFullName());
             if (placeholder != null) {
@@ -60,6 +77,26 @@ final class NamedTypes extends ParseContext {
     @Override
     public Schema resolve(Schema type) {
         return type;
+    }
+
+    /** Prints a record with only the names of the types in it. Avro's own comparison is recursive. */
+    @SuppressWarnings("deprecation") // No other method prints references as names.
+    private static String outline(Schema type) {
+        List<Schema> used = type.getFields().stream()
+                .flatMap(field -> namedTypes(field.schema()))
+                .filter(named -> !named.getFullName().equals(type.getFullName()))
+                .toList();
+        return type.toString(used, false);
+    }
+
+    private static Stream<Schema> namedTypes(Schema type) {
+        return switch (type.getType()) {
+            case ARRAY -> namedTypes(type.getElementType());
+            case MAP -> namedTypes(type.getValueType());
+            case UNION -> type.getTypes().stream().flatMap(NamedTypes::namedTypes);
+            case RECORD, ENUM, FIXED -> Stream.of(type);
+            default -> Stream.empty();
+        };
     }
 
     /** Avro copies a namespace into every name and alias in it. */

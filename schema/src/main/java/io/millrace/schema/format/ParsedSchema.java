@@ -1,4 +1,5 @@
 package io.millrace.schema.format;
+import io.millrace.protocol.v1.ResolvedSchema;
 
 import io.millrace.protocol.Bytes;
 import java.util.List;
@@ -8,6 +9,14 @@ import java.util.List;
  * {@link SchemaException}. A payload is what follows the schema id in a record, including Protobuf's message indexes.
  */
 public interface ParsedSchema {
+    /** Returns an estimate of the memory that this schema retains. It is too high for most schemas. */
+    long heapBytes();
+
+    /** Returns the part of {@link #heapBytes} that depends only on the size of the text. */
+    static long treeBytes(ResolvedSchema source) {
+        return 8192 + 32L * source.getSerializedSize();
+    }
+
     /**
      * Returns the text that identifies this schema, which does not depend on whitespace. Parsing it gives the same text.
      *

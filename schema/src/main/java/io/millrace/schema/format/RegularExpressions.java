@@ -27,6 +27,11 @@ public final class RegularExpressions {
 
     /** Returns why the pattern is invalid, or empty if it is valid. */
     public static Optional<String> validate(String pattern) {
+        return validate(pattern, REPETITIONS_MAX);
+    }
+
+    /** Validates with a higher limit on the repetitions of a single character. The limit for groups stays. */
+    public static Optional<String> validate(String pattern, int repetitionsMax) {
         BigInteger nested = BigInteger.ONE;
         BigInteger innermost = BigInteger.ONE;
         for (MatchResult counted : COUNTED.matcher(pattern).results().toList()) {
@@ -36,8 +41,9 @@ public final class RegularExpressions {
                 nested = nested.multiply(count(counted));
             }
         }
-        if (nested.multiply(innermost).compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0) {
-            return Optional.of("the product of nested repetition counts exceeds " + REPETITIONS_MAX);
+        int limit = nested.compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0 ? REPETITIONS_MAX : repetitionsMax;
+        if (nested.multiply(innermost).compareTo(BigInteger.valueOf(limit)) > 0) {
+            return Optional.of("the product of nested repetition counts exceeds " + limit);
         }
         if (IGNORES_CASE.matcher(pattern).find()
                 && (pattern.contains("\\x{") || pattern.chars().anyMatch(c -> c >= FIRST_UNFOLDABLE))) {
@@ -49,6 +55,13 @@ public final class RegularExpressions {
         } catch (PatternSyntaxException e) {
             return Optional.of(String.valueOf(e.getMessage()));
         }
+    }
+
+    /** Returns a bound on the characters whose case RE2/J folds, one at a time, when it parses the ranges. */
+    public static long foldedCharacters(String pattern) {
+        int highest = pattern.chars().reduce(0x1FF, Math::max); // the highest octal escape
+        long ranges = pattern.chars().filter(c -> c == '-').count();
+        return IGNORES_CASE.matcher(pattern).find() ? ranges * Math.min(highest, FIRST_UNFOLDABLE) : 0;
     }
 
     /** E can end an empty quotation, after which a count applies to whatever precedes the quotation. */

@@ -15,30 +15,57 @@ final class BoundedPattern implements RegularExpression {
     private static final int LENGTH_MAX = 1000;
     /** RE2/J's stack depth can be proportional to the size of the program. */
     private static final int INSTRUCTIONS_MAX = 2000;
+    /** RE2/J compiles repetitions recursively. 1,000 take more than half of a thread's stack. */
+    private static final int REPETITIONS_MAX = 512;
 
     private static final int INSTRUCTION_BYTES = 50;
     private static final int UNICODE_CLASS_BYTES = 5000;
     private static final java.util.regex.Pattern ESCAPE =
             java.util.regex.Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|.)");
 
+    /** The count of a character class. After n characters, a match can be in only its first n + 1 copies. */
+    private static final java.util.regex.Pattern CLASS_COUNT =
+            java.util.regex.Pattern.compile("(?<=[\\].]|\\\\[dswDSW])\\{\\d{1,4},\\d{1,4}\\}");
+    /** One anchored, counted class. A match is in only one of its copies. */
+    private static final java.util.regex.Pattern ONE_CLASS =
+            java.util.regex.Pattern.compile("\\^(\\[[^\\[\\]]+\\]|\\.|\\\\[dswDSW])\\{\\d+,\\d+\\}\\$");
+
+    /** A bound on the instructions that are active at the start of a match. */
+    private final int width;
+    /** How much each character can add to the width. */
+    private final int growth;
+
     private final @Nullable Pattern pattern;
     private final String problem;
 
     BoundedPattern(String source, Budget memory) {
         String text = ESCAPE.matcher(source).replaceAll(BoundedPattern::translate);
-        Optional<String> invalid =
-                text.length() > LENGTH_MAX ? Optional.of("it is too long") : RegularExpressions.validate(text);
-        Pattern compiled = invalid.isEmpty() ? Pattern.compile(text) : null;
-        if (compiled != null) {
+        Optional<String> invalid = Optional.of("it is too long");
+        if (text.length() <= LENGTH_MAX) {
             long classes = ESCAPE.matcher(text)
                     .results()
                     .filter(escape -> escape.group().matches(".[pP]"))
                     .count();
-            memory.spend((long) INSTRUCTION_BYTES * compiled.programSize() + UNICODE_CLASS_BYTES * classes);
+            // The time to parse counts as memory, so that every limit on memory also limits time.
+            memory.spend(20L * text.length() + UNICODE_CLASS_BYTES * classes);
+            memory.spend(8 * RegularExpressions.foldedCharacters(text));
+            invalid = RegularExpressions.validate(text, REPETITIONS_MAX);
         }
-        pattern = compiled != null && compiled.programSize() <= INSTRUCTIONS_MAX ? compiled : null;
+        Pattern compiled = invalid.isEmpty() ? Pattern.compile(text) : null;
+        int size = compiled == null ? 0 : compiled.programSize();
+        memory.spend((long) INSTRUCTION_BYTES * size);
+        pattern = size <= INSTRUCTIONS_MAX ? compiled : null;
+        boolean counted = pattern != null && CLASS_COUNT.matcher(text).find();
+        width = counted ? sizeWithCount(text, "{0,2}", memory) : size;
+        growth = counted && !ONE_CLASS.matcher(text).matches() ? sizeWithCount(text, "{0,3}", memory) - width : 0;
         problem = "the pattern %.100s cannot be evaluated: %.200s; use RE2 syntax, without lookaround or backreferences"
                 .formatted(source, invalid.orElse("it is too complex"));
+    }
+
+    private static int sizeWithCount(String text, String count, Budget memory) {
+        int size = Pattern.compile(CLASS_COUNT.matcher(text).replaceAll(count)).programSize();
+        memory.spend(10L * size);
+        return size;
     }
 
     /** Replaces ECMAScript's escape of a code unit, which RE2 lacks. */
@@ -63,7 +90,8 @@ final class BoundedPattern implements RegularExpression {
         if (pattern == null) {
             throw new SchemaException(problem);
         }
-        budget.spend(20 + (value.length() + 1L) * pattern.programSize() / 4);
+        long meanWidth = Math.min(pattern.programSize(), width + (long) growth * value.length() / 2);
+        budget.spend(20 + (value.length() + 1L) * meanWidth / 4);
         return pattern.matcher(value).find();
     }
 }

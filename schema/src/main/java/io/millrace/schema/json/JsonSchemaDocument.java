@@ -14,14 +14,16 @@ import java.util.List;
 /** A JSON Schema. Without {@code $schema}, it is of draft 7. Validation ignores {@code format}, as all drafts allow. */
 public final class JsonSchemaDocument implements ParsedSchema {
     private final Subschema root;
+    private final long heapBytes;
 
-    private JsonSchemaDocument(Subschema root) {
+    JsonSchemaDocument(Subschema root, long heapBytes) {
         this.root = root;
+        this.heapBytes = heapBytes;
     }
 
     public static JsonSchemaDocument parse(ResolvedSchema source) {
         try {
-            return new JsonSchemaDocument(SchemaCompiler.compile(source));
+            return SchemaCompiler.compile(source);
         } catch (RuntimeException e) {
             throw new SchemaException("invalid JSON Schema: " + e.getMessage());
         }
@@ -64,5 +66,10 @@ public final class JsonSchemaDocument implements ParsedSchema {
             throw new SchemaException("invalid JSON: the payload is not UTF-8");
         }
         return payload.toUtf8();
+    }
+
+    @Override
+    public long heapBytes() {
+        return heapBytes;
     }
 }

@@ -1,4 +1,5 @@
 package io.millrace.schema.json;
+import io.millrace.schema.format.ParsedSchema;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.IntNode;
@@ -111,7 +112,7 @@ final class SchemaCompiler {
                 .build();
     }
 
-    static Subschema compile(ResolvedSchema source) {
+    static JsonSchemaDocument compile(ResolvedSchema source) {
         var compiler = new SchemaCompiler(source.getSerializedSize());
         source.getDependenciesList().forEach(used -> compiler.dependencies.put(used.getName(), used.getText()));
         JsonNode json = JsonTrees.readSchema(source.getDefinition().getText());
@@ -122,7 +123,8 @@ final class SchemaCompiler {
         compiler.targets.forEach((node, target) -> METASCHEMAS
                 .computeIfAbsent(target.getValidationContext().getMetaSchema().getIri(), SchemaCompiler::metaschema)
                 .validate(node, work));
-        return result;
+        // The factor covers what validation adds, such as the matchers that a pattern keeps.
+        return new JsonSchemaDocument(result, ParsedSchema.treeBytes(source) + 2 * compiler.memory.spent());
     }
 
     private static Subschema metaschema(String iri) {

@@ -45,10 +45,12 @@ public final class ProtobufSchema implements ParsedSchema {
 
     private final FileDescriptor file;
     private final Symbols symbols;
+    private final long heapBytes;
 
-    private ProtobufSchema(FileDescriptor file) {
+    private ProtobufSchema(FileDescriptor file, long treeBytes) {
         this.file = file;
         symbols = new Symbols().add(file);
+        heapBytes = treeBytes + 128L * symbols.size(); // Built-in imports have symbols, but no text.
     }
 
     /**
@@ -63,7 +65,8 @@ public final class ProtobufSchema implements ParsedSchema {
         return translatingErrors("invalid Protobuf schema", () -> {
             Linker linker = new Linker();
             schema.getDependenciesList().forEach(file -> linker.addDependency(file.getName(), file.getText()));
-            return new ProtobufSchema(linker.linkSchema(schema.getDefinition().getText()));
+            return new ProtobufSchema(
+                    linker.linkSchema(schema.getDefinition().getText()), ParsedSchema.treeBytes(schema));
         });
     }
 
@@ -221,5 +224,10 @@ public final class ProtobufSchema implements ParsedSchema {
         } catch (Exception e) {
             throw new SchemaException(context + ": " + e.getMessage());
         }
+    }
+
+    @Override
+    public long heapBytes() {
+        return heapBytes;
     }
 }

@@ -84,4 +84,8 @@ final class Symbols {
     static boolean isProto3(GenericDescriptor declaration) {
         return declaration.getFile().toProto().getSyntax().equals("proto3");
     }
+
+    int size() {
+        return byName.size();
+    }
 }
