@@ -92,6 +92,10 @@ class SchemaToolsTest {
         cli("schema delete saved-a");
         cli("schema delete saved-z");
         cli("schema config saved-z --set compatibility=FULL --set mode=READONLY");
+        source.schemas().reserveIds(500_000);
+        register("purged", "\"float\"");
+        cli("schema delete purged");
+        cli("schema delete purged --permanent");
         cli("backup create --to " + backup);
         var quiet = new Console(System.in, OutputStream.nullOutputStream(), System.err, Map.of(), false);
         assertThat(MillraceCli.run(quiet, "backup", "prune", "--keep=1", "--from=" + backup))
@@ -109,6 +113,7 @@ class SchemaToolsTest {
         run(TARGET, 0, restore, "");
 
         assertCopied("saved-a", "saved-z");
+        assertThat(target.schemas().lastId()).isEqualTo(500_001);
         assertThat(run(TARGET, 0, "consume saved -e", "")).isEqualTo("before validation\n" + ORDER);
         assertThat(target.admin().describeTopic("saved").configs()).containsEntry("value.schema.validation", "id");
     }
@@ -117,7 +122,7 @@ class SchemaToolsTest {
     void importComparesTheSchemasOfExistingVersions() {
         SchemaVersion version = source.schemas().register("compared", avro(order("int")));
         Function<String, List<SchemaVersion>> importing = text -> new SchemaImporter(source.schemas(), false)
-                .run(new RegistrySnapshot(List.of(version), Map.of(version.id(), avro(text)), Map.of()));
+                .run(new RegistrySnapshot(List.of(version), Map.of(version.id(), avro(text)), Map.of(), 0));
         assertThat(importing.apply(" " + order("int"))).isEmpty();
         assertThatThrownBy(() -> importing.apply(order("long"))).hasMessageContaining("another schema with this id");
     }
@@ -134,7 +139,39 @@ class SchemaToolsTest {
         cli("schema delete a/b-z 1");
         cli("schema config a/b-z --reset compatibility");
         mirror("second");
+        assertThat(target.schemas().lastId())
+                .isGreaterThanOrEqualTo(source.schemas().version("a/b-z", 2).id() + 100_000);
         assertCopied("a/b-a", "a/b-z");
+    }
+
+    @Test
+    void mirrorCopiesASchemaBeforeItsRecordsAndPassesUnknownIds() throws InterruptedException {
+        source.admin().createTopic("live", 1, 1);
+        run(SOURCE, 0, "produce live", "plain");
+        String command = "mirror --subjects live --topics live --from %s --schema-registry %s -b %s"
+                .formatted(SOURCE.cluster().bootstrap(), SOURCE.cluster().http(1), TARGET.cluster().bootstrap());
+        var quiet = new Console(System.in, OutputStream.nullOutputStream(), System.err, Map.of(), false);
+        Thread mirror = new Thread(() -> MillraceCli.run(quiet, command.split(" ")));
+        mirror.start();
+        try {
+            awaitCopies("live", 1);
+            register("live", order("double"));
+            run(SOURCE, 0, "produce live --schema live", ORDER);
+            run(SOURCE, 0, "produce live", "\0unknown id");
+            awaitCopies("live", 2);
+            assertCopied("live");
+            awaitCopies("live", 3);
+        } finally {
+            mirror.interrupt();
+            mirror.join();
+        }
+    }
+
+    private void awaitCopies(String topic, int count) throws InterruptedException {
+        while (target.admin().listTopics(false).stream().noneMatch(it -> it.name().equals(topic))
+                || target.importer(topic, 0).endOffset() < count) {
+            Thread.sleep(20);
+        }
     }
 
     private void mirror(String topic) {

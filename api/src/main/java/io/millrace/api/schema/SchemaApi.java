@@ -183,6 +183,10 @@ public final class SchemaApi {
         Map<String, Object> details = new TreeMap<>(
                 Map.of("resetCompatibility", request.getResetCompatibility(), "resetMode", request.getResetMode()));
         request.getConfig().getAllFields().forEach((field, value) -> details.put(field.getName(), value.toString()));
+        if (request.getLastId() > 0) {
+            access.require(caller, Operation.ALTER, Resource.CLUSTER);
+            details.put("lastId", request.getLastId());
+        }
         return access.change(caller, Operation.ALTER_CONFIGS, scope, "alter-schema-config", details, () -> {
             SchemaRequests.checkScope(request.getSubject());
             SchemaRequests.checkConfig(request.getConfig());

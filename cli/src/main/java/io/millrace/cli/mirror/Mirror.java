@@ -55,6 +55,9 @@ final class Mirror implements AutoCloseable {
     /** The partitions that have stopped at a record that the target refuses, with the reasons. */
     private final Map<TopicPartition, String> stopped = new ConcurrentHashMap<>();
 
+    /** The source's high watermarks before the last schema copy, which therefore covers all records below them. */
+    private Map<TopicPartition, Long> coveredEnds = Map.of();
+
     private long copiedRecords;
 
     Mirror(
@@ -78,9 +81,6 @@ final class Mirror implements AutoCloseable {
         if (clusterId.equals(target.admin().describeCluster().clusterId())) {
             throw new CliException(
                     "the source and the target are the same cluster; name the target with --bootstrap-server");
-        }
-        if (schemas != null) {
-            schemas.copy(this::warn);
         }
         copies.reload();
         topics.clear();
@@ -106,6 +106,30 @@ final class Mirror implements AutoCloseable {
         if (removed || !added.isEmpty()) {
             resume(added);
         }
+        copySchemas();
+    }
+
+    private void copySchemas() {
+        if (schemas != null) {
+            Map<TopicPartition, Long> ends = source.highWatermarks(positions.keySet());
+            if (schemas.copy(this::warn)) {
+                coveredEnds = ends;
+                source.resumeAll();
+                source.pause(stopped.keySet());
+            }
+        }
+    }
+
+    /** Routes and filters skip a record with an unknown schema, so its partition waits for the next schema copy. */
+    private SourceCluster.Chunk untilMissingSchema(TopicPartition partition, SourceCluster.Chunk chunk) {
+        long covered = coveredEnds.getOrDefault(partition, 0L);
+        for (int i = 0; schemas != null && i < chunk.records().size(); i++) {
+            var record = chunk.records().get(i);
+            if (record.offset() >= covered && schemas.lacksSchemaOf(record)) {
+                return source.pauseAt(partition, chunk, i);
+            }
+        }
+        return chunk;
     }
 
     private void resume(Set<TopicPartition> partitions) {
@@ -178,6 +202,8 @@ final class Mirror implements AutoCloseable {
 
     private void write(Map<TopicPartition, SourceCluster.Chunk> chunks) {
         chunks.keySet().removeAll(stopped.keySet()); // A new assignment ends their pause.
+        chunks.replaceAll(this::untilMissingSchema);
+        chunks.entrySet().removeIf(it -> it.getValue().nextOffset() == positionOf(it.getKey()));
         List<CompletableFuture<?>> writes = new ArrayList<>();
         chunks.forEach((partition, chunk) -> {
             long from = positionOf(partition);
@@ -258,6 +284,7 @@ final class Mirror implements AutoCloseable {
     /** Finishes the copy, or throws without marking any topic if it differs from the source. */
     void cutOver(Duration timeout) {
         Map<TopicPartition, Long> ends = source.highWatermarks(positions.keySet());
+        copySchemas();
         BooleanSupplier isDone = () -> stopped.keySet().containsAll(lags(ends).keySet());
         while (!isDone.getAsBoolean()) {
             if (!copyFor(timeout, isDone)) {
@@ -282,6 +309,9 @@ final class Mirror implements AutoCloseable {
         checkSourceIsIdle(ends);
         if (!options.skipDeleted) {
             checkUnreadRecordsRemain();
+        }
+        if (schemas != null) {
+            target.schemas().reserveIds(schemas.lastReservedId());
         }
         topics.values().forEach(copies::finish);
         console.report("all partitions match; the clients can now use the target\n");

@@ -1,4 +1,9 @@
 package io.millrace.cli.mirror;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.HashSet;
+import io.millrace.cli.schema.RegistrySnapshot;
+import java.util.Set;
+import io.millrace.schema.WireFormat;
 
 import io.millrace.cli.schema.SchemaImporter;
 import io.millrace.cli.support.CliException;
@@ -12,11 +17,15 @@ import java.util.function.Consumer;
 
 /** The part of the mirror that follows a schema registry. Not thread-safe. */
 final class SchemaCopier {
+    /** The REST API does not reveal permanently deleted ids, which can be above all others. */
+    private static final int CUTOVER_ID_GAP = 100_000;
+
     private final SourceRegistry source;
     private final SchemaImporter importer;
     private final MirrorOptions options;
     private long dueNanos = System.nanoTime();
     private boolean started;
+    private Set<Integer> importedIds = Set.of();
 
     SchemaCopier(URI url, MillraceClient target, MirrorOptions options, Duration timeout) {
         Path file = options.registryCredentials;
@@ -25,19 +34,28 @@ final class SchemaCopier {
         this.options = options;
     }
 
-    /** Copies the changes. Before the cutover, this takes at most a fifth of the time, and tolerates outages. */
-    void copy(Consumer<String> warn) {
+    /**
+     * Copies the changes, and returns whether it did. Before the cutover, this takes at most a fifth of the time, and
+     * tolerates outages.
+     */
+    boolean copy(Consumer<String> warn) {
         long startedNanos = System.nanoTime();
         if (!options.cutover && startedNanos - dueNanos < 0) {
-            return;
+            return false;
         }
+        boolean copied = false;
         try {
-            for (SchemaVersion skipped : importer.run(source.read(options.subjects.asMatchPredicate()))) {
+            RegistrySnapshot snapshot = source.read(options.subjects.asMatchPredicate());
+            Set<Integer> ids = new HashSet<>(snapshot.schemas().keySet());
+            for (SchemaVersion skipped : importer.run(snapshot)) {
+                ids.remove(skipped.id());
                 if (options.cutover && !skipped.deleted()) {
                     throw new CliException(SchemaImporter.describeSkipped(skipped) + "; check --subjects");
                 }
                 warn.accept(SchemaImporter.describeSkipped(skipped));
             }
+            importedIds = ids;
+            copied = true;
         } catch (SourceRegistry.UnavailableException e) {
             if (options.cutover || !started) {
                 throw new CliException(String.valueOf(e.getMessage()));
@@ -46,5 +64,21 @@ final class SchemaCopier {
         }
         dueNanos = startedNanos + (started ? 5 * (System.nanoTime() - startedNanos) : 0);
         started = true;
+        return copied;
+    }
+
+    /** Returns whether the key or the value seems to have a schema id that has not been imported. */
+    boolean lacksSchemaOf(StoredRecord record) {
+        return lacks(WireFormat.schemaId(record.key())) || lacks(WireFormat.schemaId(record.value()));
+    }
+
+    private boolean lacks(int id) {
+        return id != WireFormat.NO_ID && !importedIds.contains(id);
+    }
+
+    /** Returns the highest id that the target must not assign after the cutover. */
+    int lastReservedId() {
+        int highest = importedIds.stream().reduce(0, Math::max);
+        return highest + Math.min(CUTOVER_ID_GAP, (Integer.MAX_VALUE - highest) / 2);
     }
 }

@@ -180,6 +180,18 @@ final class SourceCluster implements AutoCloseable {
         consumer.pause(partitions);
     }
 
+    /** Returns the part of a chunk before a record, and pauses the partition at that record. */
+    Chunk pauseAt(TopicPartition partition, Chunk chunk, int index) {
+        long offset = chunk.records().get(index).offset();
+        consumer.seek(partition, offset);
+        pause(Set.of(partition));
+        return new Chunk(chunk.records().subList(0, index), chunk.codecs().subList(0, index), offset);
+    }
+
+    void resumeAll() {
+        consumer.resume(consumer.paused());
+    }
+
     /** Returns a chunk for each partition that has advanced, even if only over markers or removed records. */
     Map<TopicPartition, Chunk> poll() {
         Map<TopicPartition, Chunk> chunks = new HashMap<>();

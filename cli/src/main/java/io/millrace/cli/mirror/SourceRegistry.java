@@ -71,7 +71,7 @@ final class SourceRegistry {
         if (!subjects.isArray()) {
             throw new CliException(url + " has no list of subjects; check --schema-registry");
         }
-        var snapshot = new RegistrySnapshot(new ArrayList<>(), new HashMap<>(), new HashMap<>());
+        var snapshot = new RegistrySnapshot(new ArrayList<>(), new HashMap<>(), new HashMap<>(), 0);
         snapshot.settings().put("", settings("/config"));
         Map<String, Download> current = new HashMap<>();
         long bytes = 0;

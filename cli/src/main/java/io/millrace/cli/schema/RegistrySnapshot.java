@@ -13,11 +13,12 @@ import java.util.TreeMap;
  *
  * @param schemas the schemas by id
  * @param settings the explicit settings by subject, and those of the registry under the empty name
+ * @param lastId the highest id that was ever assigned, or 0 if it is unknown
  */
 public record RegistrySnapshot(
-        List<SchemaVersion> versions, Map<Integer, SchemaSource> schemas, Map<String, Map<String, String>> settings) {
+        List<SchemaVersion> versions, Map<Integer, SchemaSource> schemas, Map<String, Map<String, String>> settings, int lastId) {
     public static RegistrySnapshot read(SchemaAdmin registry) {
-        var snapshot = new RegistrySnapshot(registry.list("", true), new TreeMap<>(), new TreeMap<>());
+        var snapshot = new RegistrySnapshot(registry.list("", true), new TreeMap<>(), new TreeMap<>(), registry.lastId());
         snapshot.settings.put("", registry.settings("").configured());
         for (SchemaVersion version : snapshot.versions) {
             snapshot.schemas.computeIfAbsent(

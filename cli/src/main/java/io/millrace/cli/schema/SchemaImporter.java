@@ -37,7 +37,7 @@ public final class SchemaImporter {
     /** The subjects that are in the mode IMPORT, with the mode setting to restore. */
     private final Map<String, Map<String, String>> opened = new HashMap<>();
 
-    private RegistrySnapshot imported = new RegistrySnapshot(List.of(), Map.of(), Map.of());
+    private RegistrySnapshot imported = new RegistrySnapshot(List.of(), Map.of(), Map.of(), 0);
 
     /** @param replaceSettings whether the source's settings replace those that the target has set explicitly */
     public SchemaImporter(SchemaAdmin target, boolean replaceSettings) {
@@ -54,6 +54,9 @@ public final class SchemaImporter {
         existing.clear();
         target.list("", true).forEach(version -> existing.put(new Key(version), version));
         checkConflicts(source);
+        if (source.lastId() > 0 && source.lastId() > target.lastId()) {
+            target.reserveIds(source.lastId());
+        }
         List<SchemaVersion> skipped = new ArrayList<>(source.versions());
         List<SchemaVersion> ordered = takeInReferenceOrder(source, skipped);
         try {

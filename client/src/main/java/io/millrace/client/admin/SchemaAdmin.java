@@ -116,4 +116,18 @@ public interface SchemaAdmin {
      * @throws IllegalArgumentException if a name or value is unknown
      */
     Settings alterSettings(String subject, Map<String, String> settings, List<String> reset, boolean force);
+
+    /**
+     * Returns the highest id that was ever assigned or reserved.
+     *
+     * @return the id, or 0
+     */
+    int lastId();
+
+    /**
+     * Makes new schemas get higher ids than this one. Imports can still use the reserved ids.
+     *
+     * @param lastId the highest id to reserve
+     */
+    void reserveIds(int lastId);
 }

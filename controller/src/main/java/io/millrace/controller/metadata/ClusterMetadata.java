@@ -491,6 +491,10 @@ public record ClusterMetadata(
                         "broker " + id + " supports " + broker.featureLevels() + "; upgrade or unregister it first");
             }
         }
+        if (featureLevel < FeatureRange.SCHEMAS && topic(TopicName.SCHEMAS).isPresent()) {
+            return Optional.of("the schema registry would overwrite the topic '" + TopicName.SCHEMAS
+                    + "'; roll the brokers back, copy its records, delete it, and upgrade again");
+        }
         return Optional.empty();
     }
 

@@ -34,6 +34,15 @@ class FeatureLevelTest {
     }
 
     @Test
+    void userTopicWithTheNameOfTheRegistryBlocksTheUpgrade() {
+        apply(register(1, 1, 2), register(2, 1, 2), Samples.createTopic(1, "__schemas", 1, List.of(List.of(1))));
+        assertRejected(upgrade(2), "would overwrite the topic '__schemas'");
+
+        long id = metadata.topic("__schemas").orElseThrow().id();
+        apply(new MetadataCommand.DeleteTopic(1, "__schemas", id), upgrade(2));
+    }
+
+    @Test
     void voterThatNeverRegisteredBlocksTheUpgrade() {
         metadata = Samples.cluster(Set.of(1, 2), 1);
         apply(register(1, 1, 2));

@@ -113,6 +113,18 @@ public final class DefaultSchemaAdmin implements SchemaAdmin {
         return settingsOf(call(SchemaServiceGrpc.getAlterSchemaConfigMethod(), request.build()));
     }
 
+    @Override
+    public int lastId() {
+        return call(SchemaServiceGrpc.getGetSchemaConfigMethod(), GetSchemaConfigRequest.getDefaultInstance())
+                .getLastId();
+    }
+
+    @Override
+    public void reserveIds(int lastId) {
+        var request = AlterSchemaConfigRequest.newBuilder().setLastId(lastId);
+        call(SchemaServiceGrpc.getAlterSchemaConfigMethod(), request.build());
+    }
+
     private static <T> T choose(String what, String name, List<T> choices, Function<T, String> nameOf) {
         List<String> names = choices.stream().map(nameOf).toList();
         if (!names.contains(name)) {

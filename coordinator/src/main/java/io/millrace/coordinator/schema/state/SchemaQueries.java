@@ -27,7 +27,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
+
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
@@ -57,6 +57,7 @@ final class SchemaQueries {
         return SchemaConfigResponse.newBuilder()
                 .setConfigured(table.configured(subject))
                 .setEffective(effective(subject))
+                .setLastId(subject.isEmpty() ? (int) Math.min(table.counter().getLastId(), Integer.MAX_VALUE) : 0)
                 .build();
     }
 
@@ -199,7 +200,7 @@ final class SchemaQueries {
             probed.addSizes(
                     exists
                             ? schema.getSerializedSize()
-                                    + (int) addDependencies(schema, new HashSet<>(), SchemaReply.Entry.newBuilder())
+                                    + (int) DependencyGraph.addTo(table, schema, SchemaReply.Entry.newBuilder())
                             : 0);
         }
         return probed.build();
@@ -211,38 +212,13 @@ final class SchemaQueries {
         table.versionsWithId(schema.getId()).stream()
                 .limit(ENTRY_SUBJECTS_MAX)
                 .forEach(it -> entry.addSubjects(it.getSubject()));
-        if (addDependencies(schema, new HashSet<>(), entry) > Schemas.RESOLVED_BYTES_MAX) {
-            throw tooManyDependencies();
+        if (DependencyGraph.addTo(table, schema, entry) > Schemas.RESOLVED_BYTES_MAX) {
+            throw DependencyGraph.tooMany();
         }
         return entry.build();
     }
 
-    /** Adds the first dependency with each name, after those that it uses. Returns their size in bytes. */
-    private long addDependencies(Schema schema, Set<String> names, SchemaReply.Entry.Builder entry) {
-        long bytes = 0;
-        for (int i = 0; i < schema.getReferenceIdsCount(); i++) {
-            SchemaReference reference = schema.getDefinition().getReferences(i);
-            if (names.add(reference.getName())) {
-                if (names.size() > Schemas.DEPENDENCIES_MAX) {
-                    throw tooManyDependencies();
-                }
-                Schema used = table.schema(schema.getReferenceIds(i));
-                bytes += addDependencies(used, names, entry)
-                        + used.getDefinition().getSerializedSize();
-                entry.addDependencySubjects(reference.getSubject())
-                        .getSchemaBuilder()
-                        .addDependenciesBuilder()
-                        .setName(reference.getName())
-                        .setText(used.getDefinition().getText());
-            }
-        }
-        return bytes;
-    }
-
-    private static ApiException tooManyDependencies() {
-        return SchemaErrorCode.INVALID_SCHEMA.exception("Invalid schema: its direct and indirect references exceed "
-                + Schemas.DEPENDENCIES_MAX + " schemas or " + Schemas.RESOLVED_BYTES_MAX + " bytes; use fewer");
-    }
+    
 
     SchemaReply.Page list(SchemaCommand.ListVersions command) {
         ListSubjectVersionsRequest filter = command.getFilter();

@@ -283,6 +283,10 @@ public final class SchemaStateMachine
             requireSpace(caller, subject.isEmpty() || old.getSerializedSize() > 0 ? 0 : SchemaTable.sizeOf(subject));
             configure(subject, next, caller);
         }
+        if (request.getLastId() > table.counter().getLastId()) {
+            Counter.Builder counter = table.counter().toBuilder().setLastId(request.getLastId());
+            emit(subject, StoredSchemaRecord.newBuilder().setCounter(counter));
+        }
         return queries.config(subject);
     }
 

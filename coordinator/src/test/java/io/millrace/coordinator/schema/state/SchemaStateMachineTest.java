@@ -128,6 +128,53 @@ class SchemaStateMachineTest {
     }
 
     @Test
+    void reservedIdsAreDurableAndNeverReleased() {
+        for (int id : List.of(40, 7)) {
+            var reserve = SchemaCommand.newBuilder();
+            reserve.getAlterConfigBuilder().setLastId(id);
+            assertThat(send(reserve.build()).getConfig().getLastId()).isEqualTo(40);
+        }
+        machine = load(log);
+        assertThat(register(schema("a", "x"))).isEqualTo("v1 id41");
+    }
+
+    @Test
+    void directReferenceWinsAndThenTheHighestVersion() {
+        register(schema("base", "base"));
+        register(schema("common", "v1"));
+        register(schema("common", "v2", "base"));
+        register(schema("old", "old", "common"));
+        register(withCommon(schema("new", "new"), "common", 2));
+        assertThat(dependencies(withCommon(schema("a", "x", "old"), "common", 2)))
+                .containsExactly("base", "v2", "old");
+        assertThat(dependencies(schema("a", "x", "new", "common"))).containsExactly("v1", "new");
+        assertThat(dependencies(schema("a", "x", "old", "new"))).containsExactly("base", "v2", "old", "new");
+        register(schema("equal", "v1"));
+        assertThat(dependencies(withCommon(schema("a", "x", "old"), "equal", 1)))
+                .containsExactly("v1", "old");
+
+        register(schema("common", "makes a cycle", "old"));
+        assertThat(List.of(
+                        withCommon(schema("a", "x", "old"), "base", 1),
+                        withCommon(schema("a", "x", "common"), "common", 2),
+                        withCommon(schema("a", "x"), "common", 3)))
+                .map(request -> outcome(prepare(request)))
+                .containsOnly("42201");
+    }
+
+    private static RegisterSchemaRequest.Builder withCommon(
+            RegisterSchemaRequest.Builder request, String subject, int version) {
+        var reference = request.getSchemaBuilder().addReferencesBuilder();
+        reference.setName("common").setSubject(subject).setVersion(version);
+        return request;
+    }
+
+    private Stream<String> dependencies(RegisterSchemaRequest.Builder request) {
+        return send(prepare(request)).getPrepared().getEntry().getSchema().getDependenciesList().stream()
+                .map(it -> it.getText());
+    }
+
+    @Test
     void eachRecoverySkipsIdsOnce() {
         register(schema("a", "x"));
         ClusterMetadata recovered =
