@@ -149,7 +149,10 @@ class SchemaToolsTest {
         source.admin().createTopic("live", 1, 1);
         run(SOURCE, 0, "produce live", "plain");
         String command = "mirror --subjects live --topics live --from %s --schema-registry %s -b %s"
-                .formatted(SOURCE.cluster().bootstrap(), SOURCE.cluster().http(1), TARGET.cluster().bootstrap());
+                .formatted(
+                        SOURCE.cluster().bootstrap(),
+                        SOURCE.cluster().http(1),
+                        TARGET.cluster().bootstrap());
         var quiet = new Console(System.in, OutputStream.nullOutputStream(), System.err, Map.of(), false);
         Thread mirror = new Thread(() -> MillraceCli.run(quiet, command.split(" ")));
         mirror.start();
@@ -168,7 +171,8 @@ class SchemaToolsTest {
     }
 
     private void awaitCopies(String topic, int count) throws InterruptedException {
-        while (target.admin().listTopics(false).stream().noneMatch(it -> it.name().equals(topic))
+        while (target.admin().listTopics(false).stream()
+                        .noneMatch(it -> it.name().equals(topic))
                 || target.importer(topic, 0).endOffset() < count) {
             Thread.sleep(20);
         }

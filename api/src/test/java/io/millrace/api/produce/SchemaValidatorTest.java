@@ -1,12 +1,10 @@
 package io.millrace.api.produce;
-import java.util.stream.IntStream;
-import io.millrace.controller.metadata.TopicSettings;
-import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.millrace.api.fetch.FakeSchemaSource;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.v1.ProduceRequest;
@@ -15,6 +13,8 @@ import io.millrace.schema.WireFormat;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 

@@ -1,18 +1,18 @@
 package io.millrace.cli.mirror;
-import io.millrace.protocol.record.StoredRecord;
-import java.util.HashSet;
-import io.millrace.cli.schema.RegistrySnapshot;
-import java.util.Set;
-import io.millrace.schema.WireFormat;
 
+import io.millrace.cli.schema.RegistrySnapshot;
 import io.millrace.cli.schema.SchemaImporter;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Secrets;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SchemaVersion;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.schema.WireFormat;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /** The part of the mirror that follows a schema registry. Not thread-safe. */

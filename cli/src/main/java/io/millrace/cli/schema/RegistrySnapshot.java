@@ -16,9 +16,13 @@ import java.util.TreeMap;
  * @param lastId the highest id that was ever assigned, or 0 if it is unknown
  */
 public record RegistrySnapshot(
-        List<SchemaVersion> versions, Map<Integer, SchemaSource> schemas, Map<String, Map<String, String>> settings, int lastId) {
+        List<SchemaVersion> versions,
+        Map<Integer, SchemaSource> schemas,
+        Map<String, Map<String, String>> settings,
+        int lastId) {
     public static RegistrySnapshot read(SchemaAdmin registry) {
-        var snapshot = new RegistrySnapshot(registry.list("", true), new TreeMap<>(), new TreeMap<>(), registry.lastId());
+        var snapshot =
+                new RegistrySnapshot(registry.list("", true), new TreeMap<>(), new TreeMap<>(), registry.lastId());
         snapshot.settings.put("", registry.settings("").configured());
         for (SchemaVersion version : snapshot.versions) {
             snapshot.schemas.computeIfAbsent(

@@ -1,5 +1,4 @@
 package io.millrace.coordinator.schema;
-import java.util.LinkedHashSet;
 
 import io.millrace.coordinator.schema.SchemaLookup.Entry;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
@@ -17,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -99,8 +99,7 @@ public final class SchemaResolver {
         List<SchemaKey> keys = lookup.pending();
         Executor executor = Tenant.current().on(threads);
         long bytes = heldBytes.getAsLong() + lookup.heldBytes() + (long) ENTRY_BYTES * keys.size();
-        return waiting.track(bytes, OVERLOADED, () -> share(
-                                keys, executor)
+        return waiting.track(bytes, OVERLOADED, () -> share(keys, executor)
                         .thenApplyAsync(loaded -> run(heldBytes, operation, lookup.complete(loaded)), executor))
                 .thenCompose(result -> result)
                 .toCompletableFuture();

@@ -85,8 +85,7 @@ class SchemaResolverTest {
     void callMayNeedMoreThanTheCacheHoldsButNotMoreThanItsLimit() {
         IntStream.rangeClosed(1, 30).forEach(this::register);
         reportedBytes = SchemaResolver.TEXT_BYTES_MAX / 20 + 1;
-        assertThat(resolve(List.copyOf(registered.keySet())).join())
-                .hasSize(20);
+        assertThat(resolve(List.copyOf(registered.keySet())).join()).hasSize(20);
         response = new CompletableFuture<>();
         assertThat(registered.keySet().stream().filter(id -> resolve(id).isDone()))
                 .hasSizeBetween(1, 7);
@@ -98,7 +97,8 @@ class SchemaResolverTest {
                 .setType(SchemaDefinition.Type.JSON)
                 .setText("{\"pattern\":\"(100001){220}\"}");
         List<Integer> ids = IntStream.range(0, 400).mapToObj(i -> 400 - i).toList();
-        ids.forEach(id -> registered.put(id, ResolvedSchema.newBuilder().setDefinition(definition).build()));
+        ids.forEach(id -> registered.put(
+                id, ResolvedSchema.newBuilder().setDefinition(definition).build()));
         assertThat(resolve(ids).join()).containsKey(400).hasSizeBetween(100, 300);
         response = new CompletableFuture<>();
         assertThat(ids.stream().filter(id -> resolve(id).isDone())).hasSize(1);
@@ -119,7 +119,8 @@ class SchemaResolverTest {
     private CompletableFuture<Map<Integer, ParsedSchema>> resolve(List<Integer> ids) {
         return resolver.run(() -> 0, lookup -> {
             Map<Integer, ParsedSchema> found = new HashMap<>();
-            ids.forEach(id -> found.computeIfAbsent(id, key -> lookup.schema(key).schema()));
+            ids.forEach(
+                    id -> found.computeIfAbsent(id, key -> lookup.schema(key).schema()));
             return found;
         });
     }

@@ -95,7 +95,7 @@ final class ReplicaTiering {
         nowMillis = check.nowMillis();
         isStoreShared = check.isStoreShared();
         if (!context.disk().space().followersAcceptRecords() && ++fullDiskChecks % CHECKS_PER_FULL_DISK_REPORT == 0) {
-            // This follower accepts no MANIFEST entry, so only a snapshot can tell it what has been uploaded.
+            // This follower accepts no MANIFEST entry, so it learns of uploads only from a snapshot.
             raft.tell(RaftCommand.ReportDroppedEntries.INSTANCE);
         }
         advance();

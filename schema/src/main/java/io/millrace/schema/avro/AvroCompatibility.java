@@ -94,9 +94,12 @@ final class AvroCompatibility {
         } else if (sources.size() > 1) {
             report(location, "AMBIGUOUS_ALIAS", "it matches several fields of the writer; remove an alias");
         } else if (!AvroEncoder.hasValidDefault(field, budget)) {
-            report(location, "READER_FIELD_MISSING_DEFAULT_VALUE", field.hasDefaultValue()
-                    ? "the writer lacks this field, and its default is invalid; correct it"
-                    : "the writer lacks this field; give it a default");
+            report(
+                    location,
+                    "READER_FIELD_MISSING_DEFAULT_VALUE",
+                    field.hasDefaultValue()
+                            ? "the writer lacks this field, and its default is invalid; correct it"
+                            : "the writer lacks this field; give it a default");
         }
     }
 

@@ -1,15 +1,15 @@
 package io.millrace.schema.avro;
-import java.util.stream.Stream;
-import java.util.List;
-import org.apache.avro.NameValidator;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.schema.format.JsonTrees;
 import io.millrace.schema.format.SchemaException;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
+import org.apache.avro.NameValidator;
 import org.apache.avro.ParseContext;
 import org.apache.avro.Schema;
 import org.jspecify.annotations.Nullable;

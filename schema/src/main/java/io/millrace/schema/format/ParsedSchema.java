@@ -1,7 +1,7 @@
 package io.millrace.schema.format;
-import io.millrace.protocol.v1.ResolvedSchema;
 
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.v1.ResolvedSchema;
 import java.util.List;
 
 /**

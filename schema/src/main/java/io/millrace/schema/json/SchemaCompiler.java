@@ -1,5 +1,4 @@
 package io.millrace.schema.json;
-import io.millrace.schema.format.ParsedSchema;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.IntNode;
@@ -30,6 +29,7 @@ import com.networknt.schema.serialization.JsonNodeReader;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.JsonTrees;
+import io.millrace.schema.format.ParsedSchema;
 import io.millrace.schema.format.SchemaException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;

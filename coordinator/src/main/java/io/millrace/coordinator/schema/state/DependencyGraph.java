@@ -1,20 +1,20 @@
 package io.millrace.coordinator.schema.state;
-import java.util.HashMap;
-import java.util.Objects;
-import java.util.ArrayList;
-import java.util.HashSet;
-import java.util.stream.IntStream;
-import java.util.Map;
+
+import io.millrace.coordinator.format.SchemaReply;
+import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.SchemaErrorCode;
-import java.util.List;
-import java.util.Set;
-import io.millrace.schema.Schemas;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SchemaReference;
-import io.millrace.coordinator.format.SchemaReply;
-
-import io.millrace.coordinator.format.StoredSchemaRecord.Schema;
+import io.millrace.schema.Schemas;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.IntStream;
 
 /**
  * The direct and indirect references of one schema. A parser accepts one text for each name, so a direct reference

@@ -27,7 +27,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
-
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
@@ -217,8 +216,6 @@ final class SchemaQueries {
         }
         return entry.build();
     }
-
-    
 
     SchemaReply.Page list(SchemaCommand.ListVersions command) {
         ListSubjectVersionsRequest filter = command.getFilter();
