@@ -23,6 +23,7 @@ import java.io.PrintStream;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -257,7 +258,8 @@ class CliWithBrokersTest {
     }
 
     @Test
-    void allJsonFollowsOneConvention() throws Exception {
+    void allJsonFollowsOneConvention(@TempDir Path files) throws Exception {
+        Path schema = Files.writeString(files.resolve("json.avsc"), "\"string\"");
         JsonConvention convention = new JsonConvention();
         JsonNode created = post("create-topic", "{\"name\": \"json\", \"partitions\": 1}");
         convention.check("create-topic", created);
@@ -282,6 +284,12 @@ class CliWithBrokersTest {
                 "context list",
                 "whoami",
                 "quota list",
+                "schema register json " + schema,
+                "schema check json " + schema,
+                "schema list",
+                "schema get json",
+                "schema config",
+                "schema delete json",
                 "broker list",
                 "broker config describe",
                 "broker config describe --broker 1",
