@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Tag("soak")
 @Order(2) // long tests start early; see junit-platform.properties
+@Tag("long-3")
 class ClusterGrowthTest {
     @SuppressWarnings("NullAway.Init") // Set by the test.
     private ProcessCluster cluster;

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests of the runbook for a lost majority in {@code docs/guides/recovery.md}. */
 @Tag("slow")
 @Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
+@Tag("long-1")
 class DisasterRecoveryTest {
     private static final String RECORD =
             """

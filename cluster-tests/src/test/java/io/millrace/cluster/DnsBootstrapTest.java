@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests of cluster bootstrap through DNS discovery, with real processes and a real DNS server. */
 @Tag("slow")
 @Order(3) // long tests start early; see junit-platform.properties
+@Tag("long-1")
 class DnsBootstrapTest {
     private static final int BROKERS = 3;
 

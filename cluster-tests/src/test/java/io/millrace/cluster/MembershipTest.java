@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Order(1) // it mostly waits for timeouts, so other tests can use the CPUs meanwhile
 @Tag("slow")
 @Tag("soak")
+@Tag("long-3")
 class MembershipTest {
 
     @Test

@@ -57,6 +57,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Order(5) // long tests start early; see junit-platform.properties
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long-2")
 class AttackTest {
     private static final String GET_METADATA = "ClusterService/GetMetadata";
     private static final String OTHER_CLUSTER = "another-cluster";

@@ -63,6 +63,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init")
+@Tag("long-3")
 class TenantIsolationTest {
     private static final String PASSWORD = "the password of a test";
     private static final String COSTLY_FILTER = "key.matches(r'" + "\\pL?".repeat(450) + "!')";

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Tag("soak")
 @Order(Integer.MAX_VALUE - 1) // long tests start early; see junit-platform.properties
+@Tag("long-2")
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
     private static final int RECORDS_PER_SECOND = 600;
