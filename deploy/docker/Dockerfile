@@ -1,11 +1,11 @@
 # An image with the broker and the CLI. UNTESTED: the project's build machine has no container runtime.
 #
 #   mvn -B -DskipTests package
-#   docker build -f deploy/docker/Dockerfile -t millrace:1.0.0 .
+#   docker build -f deploy/docker/Dockerfile -t millrace:2.0.0 .
 #   millrace security init secrets --brokers 1 && sudo chown -R 10001 secrets/broker-1
 #   docker run --stop-timeout 60 -v millrace-1:/data -v "$PWD/secrets/broker-1:/security:ro" -p 9092:9092 \
 #     -e MILLRACE_CLIENT_HOST=0.0.0.0 -e MILLRACE_CLIENT_ADVERTISED_HOST=localhost \
-#     millrace:1.0.0 broker start --config /security/security.conf
+#     millrace:2.0.0 broker start --config /security/security.conf
 #
 # If you publish another port, as in -p 19092:9092, add -e MILLRACE_CLIENT_ADVERTISED_PORT=19092.
 FROM eclipse-temurin:17-jre AS unpack
