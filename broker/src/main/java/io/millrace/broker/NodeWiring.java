@@ -222,7 +222,7 @@ final class NodeWiring {
                     resources.listeners.peers(),
                     metadata,
                     liveness,
-                    () -> !ledPartitions.hasLaggingMembers() && !hasUnusableReplica.getAsBoolean(),
+                    () -> !ledPartitions.hasLaggingMembers() && !hasUnusableReplica.getAsBoolean(), settings.remoteStorage().url().isPresent(),
                     replicas.metadataReplica()::tell,
                     replicas.whenShardRunning(),
                     controllerProxy,

@@ -1,6 +1,7 @@
 package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertIterableEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -52,8 +53,7 @@ class BucketRestoreTest {
                 ProcessCluster cluster = new ProcessCluster(
                         directory, 3, id -> "millrace.remote-storage.url = \"" + s3.url("history") + "\"")) {
             cluster.addEnvironment(s3.environment());
-            cluster.startAll();
-            writeAndUpload(cluster);
+            startWithoutTheStoreOnOneBroker(cluster); writeAndUpload(cluster);
             for (int id : BROKERS) {
                 cluster.killAndWipe(id);
             }
@@ -87,7 +87,18 @@ class BucketRestoreTest {
         }
     }
 
-    private void writeAndUpload(ProcessCluster cluster) {
+    /** That broker could lead a partition and not serve its history, so tiering is refused until it has the store. */
+private static void startWithoutTheStoreOnOneBroker(ProcessCluster cluster) throws Exception {
+String settings = Files.readString(cluster.configOf(3));
+Files.writeString(cluster.configOf(3), settings.replaceAll("millrace.remote-storage.url.*", ""));
+cluster.startAll();
+try (MillraceClient client = cluster.client()) {
+assertThatThrownBy(() -> client.admin().createTopic(TOPIC, 1, 3, Map.of("remote.storage.enable", "true"))).hasMessageContaining("remote-storage.url on brokers [3]"); }
+cluster.stop(3);
+Files.writeString(cluster.configOf(3), settings);
+cluster.start(3); cluster.awaitReady(3); }
+
+private void writeAndUpload(ProcessCluster cluster) {
         try (MillraceClient client = cluster.client()) {
             client.admin()
                     .createTopic(

@@ -146,7 +146,7 @@ final class ControllerDecisions {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
         try {
-            tieringRules(metadata).checkCreate(request.settings());
+            tieringRules(metadata, live).checkCreate(request.settings());
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
@@ -180,9 +180,9 @@ final class ControllerDecisions {
                 request.allowance().owner()));
     }
 
-    private TieringRules tieringRules(ClusterMetadata metadata) {
+    private TieringRules tieringRules(ClusterMetadata metadata, LiveBrokers live) {
         return new TieringRules(
-                metadata.featureLevel(), configuration.hasRemoteStorage(), configuration.topicSettingDefaults());
+                metadata.featureLevel(), live.withoutStore(), configuration.topicSettingDefaults());
     }
 
     private static Optional<ControllerReply> validateReplicationFactor(
@@ -240,7 +240,7 @@ final class ControllerDecisions {
         try {
             settings = TopicSettings.altered(
                     topic.settings(), request.edits().addTo(request.settings(), topic.settings()), request.reset());
-            tieringRules(metadata).checkAlter(topic, settings);
+            tieringRules(metadata, live).checkAlter(topic, settings);
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }

@@ -87,10 +87,7 @@ public final class Samples {
      */
     public static BrokerConfiguration configuration(Supplier<ControllerSettings> settings) {
         return new BrokerConfiguration() {
-            @Override
-            public boolean hasRemoteStorage() {
-                return true;
-            }
+            
 
             @Override
             public Map<Setting<?>, Long> topicSettingDefaults() {

@@ -23,8 +23,7 @@ public interface BrokerConfiguration {
      */
     Optional<String> validate(Map<String, String> settings);
 
-    /** Returns whether an object store is configured. */
-    boolean hasRemoteStorage();
+    
 
     /** Returns the defaults of the topic settings that follow the broker's configuration. */
     Map<Setting<?>, Long> topicSettingDefaults();

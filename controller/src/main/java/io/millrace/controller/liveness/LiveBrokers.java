@@ -15,8 +15,9 @@ import java.util.TreeSet;
  * @param members the brokers' Akka addresses, by broker id
  * @param fullDisks the brokers that reject records because their disks are full; they get new replicas only as a last
  *     resort
+ * @param withoutStore the reachable brokers that have no object store, including those that are still starting
  */
-public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, NavigableSet<Integer> fullDisks) {
+public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, NavigableSet<Integer> fullDisks, NavigableSet<Integer> withoutStore) {
     public static final LiveBrokers NONE = new LiveBrokers(new TreeMap<>());
 
     public LiveBrokers {
@@ -27,16 +28,15 @@ public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, N
             }
         }
         members = Collections.unmodifiableNavigableMap(copy);
-        fullDisks = Collections.unmodifiableNavigableSet(new TreeSet<>(fullDisks));
+        fullDisks = Collections.unmodifiableNavigableSet(new TreeSet<>(fullDisks)); withoutStore = Collections.unmodifiableNavigableSet(new TreeSet<>(withoutStore));
     }
 
-    /** Creates an instance without disk information. */
+    /** Creates an instance without information about disks and stores. */
     public LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members) {
-        this(members, Collections.emptyNavigableSet());
-    }
+        this(members, Collections.emptyNavigableSet(), Collections.emptyNavigableSet()); }
 
-    public LiveBrokers withFullDisks(NavigableSet<Integer> brokers) {
-        return new LiveBrokers(members, brokers);
+ public LiveBrokers withFullDisks(NavigableSet<Integer> brokers) {
+        return new LiveBrokers(members, brokers, withoutStore);
     }
 
     public NavigableSet<Integer> ids() {

@@ -1,4 +1,5 @@
 package io.millrace.controller.metadata;
+import java.util.Set;
 
 import io.millrace.controller.setting.Setting;
 import java.util.List;
@@ -12,7 +13,7 @@ import java.util.Objects;
  *
  * @param brokerDefaults the values of the settings whose default is in the broker's configuration
  */
-public record TieringRules(int featureLevel, boolean hasStore, Map<Setting<?>, Long> brokerDefaults) {
+public record TieringRules(int featureLevel, Set<Integer> brokersWithoutStore, Map<Setting<?>, Long> brokerDefaults) {
     private static final List<String> UNKNOWN_AT_LEVEL_1 = List.of(
             TopicSetting.REMOTE_UPLOAD_INTERVAL_MS.name(),
             TopicSetting.REMOTE_RESTORE_SOURCE.name(),
@@ -57,9 +58,8 @@ public record TieringRules(int featureLevel, boolean hasStore, Map<Setting<?>, L
                             + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'");
         }
         if (settings.isTiered()) {
-            if (!wasTiered && !hasStore) {
-                throw new IllegalArgumentException("remote.storage.enable=true needs an object store."
-                        + " Set millrace.remote-storage.url on all brokers, and restart them");
+            if (!wasTiered && !brokersWithoutStore.isEmpty()) {
+                throw new IllegalArgumentException("remote.storage.enable=true needs an object store on every broker." + " Set millrace.remote-storage.url on brokers " + brokersWithoutStore + ", and restart them");
             }
             checkLocalLimit(settings, TopicSetting.LOCAL_RETENTION_MS, TopicSetting.RETENTION_MS);
             checkLocalLimit(settings, TopicSetting.LOCAL_RETENTION_BYTES, TopicSetting.RETENTION_BYTES);

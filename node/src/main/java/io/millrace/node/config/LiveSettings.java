@@ -182,10 +182,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
         }
     }
 
-    @Override
-    public boolean hasRemoteStorage() {
-        return startupSettings.remoteStorage().url().isPresent();
-    }
+    
 
     @Override
     public Map<Setting<?>, Long> topicSettingDefaults() {

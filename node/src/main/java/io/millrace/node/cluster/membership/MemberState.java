@@ -12,6 +12,7 @@ import java.util.List;
  * @param generation the Akka cluster that it has joined or is joining, or {@link #NONE}, or {@link #DETACHED}
  * @param needsController whether it has requests that wait for a controller
  * @param settled whether it is not shutting down, has working links to all brokers, and leads no lagging partition
+ * @param lacksStore whether it has no object store for tiered topics
  */
 record MemberState(
         String address,
@@ -19,14 +20,14 @@ record MemberState(
         Phase phase,
         boolean hostsController,
         boolean needsController,
-        boolean settled) {
+        boolean settled, boolean lacksStore) {
     /** The broker has not tried to join yet. */
     static final long NONE = -1;
 
     /** The broker is alone in an Akka cluster of its own. It does everything except host the controller. */
     static final long DETACHED = -2;
 
-    static final MemberState BOOTING = new MemberState("", NONE, Phase.BOOTING, false, false, false);
+    static final MemberState BOOTING = new MemberState("", NONE, Phase.BOOTING, false, false, false, false);
 
     private static final int FIXED_BYTES = 10;
 
@@ -43,7 +44,7 @@ record MemberState(
 
     Payload encode() {
         byte[] utf8 = address.getBytes(StandardCharsets.UTF_8);
-        int flags = (hostsController ? 1 : 0) | (needsController ? 2 : 0) | (settled ? 4 : 0);
+        int flags = (hostsController ? 1 : 0) | (needsController ? 2 : 0) | (settled ? 4 : 0) | (lacksStore ? 8 : 0);
         return Payload.wrap(ByteBuffer.allocate(FIXED_BYTES + utf8.length)
                 .putLong(generation)
                 .put((byte) List.of(Phase.values()).indexOf(phase))
@@ -69,6 +70,6 @@ record MemberState(
                         Phase.values()[phase],
                         (flags & 1) != 0,
                         (flags & 2) != 0,
-                        (flags & 4) != 0);
+                        (flags & 4) != 0, (flags & 8) != 0);
     }
 }

@@ -1,4 +1,5 @@
 package io.millrace.node.cluster.membership;
+import java.util.stream.Collectors;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -79,7 +80,7 @@ public final class MembershipManager {
             PeerConnections peers,
             MetadataView metadata,
             BrokerLiveness liveness,
-            BooleanSupplier isInSync,
+            BooleanSupplier isInSync, boolean hasStore,
             Consumer<MetadataReplica.Propose> proposer,
             CompletableFuture<?> shardRunning,
             ControllerProxy proxy,
@@ -199,7 +200,7 @@ public final class MembershipManager {
                 phase,
                 localController().isPresent(),
                 services.proxy.needsController(),
-                settled);
+                settled, !services.hasStore);
     }
 
     /** Only a detached broker reads the result, so the partitions are not scanned while there is none. */
@@ -262,7 +263,8 @@ public final class MembershipManager {
                 .forEach(broker -> up.put(
                         broker.id().brokerId(),
                         new TreeSet<>(Set.of(broker.state().address()))));
-        services.liveness.publish(new LiveBrokers(up));
+        NavigableSet<Integer> withoutStore = seen.live().stream().filter(broker -> broker.state().lacksStore()).map(broker -> broker.id().brokerId()).collect(Collectors.toCollection(TreeSet::new));
+services.liveness.publish(new LiveBrokers(up, new TreeSet<>(), withoutStore));
         services.proxy.setController(
                 rules.controllers(seen).stream().findFirst().flatMap(host -> {
                     PeerRoute route = routes.get(host.id().brokerId());
