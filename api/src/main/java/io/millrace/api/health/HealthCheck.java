@@ -1,4 +1,5 @@
 package io.millrace.api.health;
+import java.util.HashSet;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
@@ -43,6 +44,7 @@ final class HealthCheck {
      * @param alive tests whether a broker is reachable
      * @param statuses the statuses of its active replicas; empty for a replica that did not respond
      * @param quiesced the number of its replicas that were not queried because they are quiesced
+     * @param newAfterIndex partitions that a later metadata entry created may still be in their first election
      * @param committedBefore the commit index, a few seconds ago, of each partition that it leads
      * @param clockDifferences a lower bound on each other broker's clock skew
      */
@@ -54,8 +56,7 @@ final class HealthCheck {
             Function<PartitionKey, Optional<Leader>> leaders,
             Map<ReplicaId, Optional<PartitionStatus>> statuses,
             int quiesced,
-            Map<PartitionKey, Long> committedBefore,
-            DiskReserve reserve,
+            Map<PartitionKey, Long> committedBefore, long newAfterIndex, DiskReserve reserve,
             DiskReport.State disk,
             FileDescriptors files,
             List<String> connectionLimitsReached,
@@ -72,7 +73,8 @@ final class HealthCheck {
     private final Observations observed;
     private final List<Finding> findings = new ArrayList<>();
     private final Map<PartitionKey, Long> committed = new HashMap<>();
-    private int leaders;
+    private final Set<PartitionKey> starting = new HashSet<>();
+private int leaders;
     private int underReplicated;
     private int offlinePartitions;
     private long lagEntriesMax;
@@ -185,11 +187,13 @@ final class HealthCheck {
 
     private void checkLeaders(TopicMetadata topic) {
         for (int number = 0; number < topic.partitionCount(); number++) {
-            Optional<Leader> leader = observed.leaders().apply(new PartitionKey(topic.id(), number));
+            PartitionKey key = new PartitionKey(topic.id(), number);
+Optional<Leader> leader = observed.leaders().apply(key);
+if (topic.createdAt(number) > observed.newAfterIndex() && topic.replicas(number).stream().allMatch(observed.alive()::test)) { starting.add(key); }
             if (leader.isEmpty() || leader.get().readyRef() == null) {
                 offlinePartitions++;
                 underReplicated += isCountingBroker(topic.replicas(number)) ? 1 : 0;
-                report(Problem.NO_LEADER, topic.name() + "-" + number, "replicas on brokers " + topic.replicas(number));
+                if (!starting.contains(key)) { report(Problem.NO_LEADER, topic.name() + "-" + number, "replicas on brokers " + topic.replicas(number)); }
             } else if (leader.get().broker().equals(OptionalInt.of(observed.brokerId()))) {
                 leaders++;
                 checkQuiesced(topic, number);
@@ -231,7 +235,7 @@ final class HealthCheck {
         report(Problem.UNDER_REPLICATED, leader.topic() + "-" + leader.partition(), String.join(", ", behind));
     }
 
-    private void checkReplica(ReplicaId id, Optional<PartitionStatus> response) {
+    private void checkReplica(ReplicaId id, Optional<PartitionStatus> response) { if (starting.contains(new PartitionKey(id.topicId(), id.partition())) && response.map(status -> status.state().equals("RECOVERING")).orElse(true)) { return; }
         String subject = id.topic() + "-" + id.partition() + " on broker " + id.brokerId();
         if (response.isEmpty()) {
             report(Problem.RECOVERING_REPLICA, subject, "it is not responding");

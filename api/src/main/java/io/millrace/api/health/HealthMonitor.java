@@ -1,4 +1,6 @@
 package io.millrace.api.health;
+import java.util.Deque;
+import java.util.ArrayDeque;
 
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -39,12 +41,17 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
     private static final Duration INSPECTION_TIMEOUT = Duration.ofSeconds(2);
 
+/** For this many periodic checks, a new partition may be without its first leader. */
+private static final int FIRST_ELECTION_CHECKS = 12;
+
     public sealed interface Command {}
 
     /** A request for a report. It is completed by the check in progress or a new one, and never fails. */
     record GetReport(CompletableFuture<HealthReport> result) implements Command {}
 
-    private enum Check implements Command {
+    private enum Ready implements Command { INSTANCE }
+
+private enum Check implements Command {
         INSTANCE
     }
 
@@ -79,7 +86,12 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
     private Map<PartitionKey, Long> committedBefore = Map.of();
 
     private Map<PartitionKey, Long> previousCommitted = Map.of();
-    private boolean checking;
+    
+
+/** The applied metadata indexes at the latest periodic checks, the oldest first. Empty until the broker is ready. */
+private final Deque<Long> appliedIndexes = new ArrayDeque<>();
+
+private boolean checking;
     private boolean byTimer;
     /** Problems are logged only after the broker was ready once. The startup logs its own progress. */
     private boolean wasReady;
@@ -103,19 +115,23 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
         this.sources = sources;
         this.health = health;
         this.clock = clock;
-        timers.startTimerWithFixedDelay(Check.INSTANCE, CHECK_INTERVAL);
+        timers.startTimerWithFixedDelay(Check.INSTANCE, CHECK_INTERVAL); context.pipeToSelf(sources.readiness().whenReady(), (ready, failure) -> Ready.INSTANCE);
     }
 
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessageEquals(Check.INSTANCE, this::onCheck)
+                .onMessageEquals(Check.INSTANCE, this::onCheck).onMessageEquals(Ready.INSTANCE, this::onReady)
                 .onMessage(GetReport.class, this::onGetReport)
                 .onMessage(Inspected.class, this::onInspected)
                 .build();
     }
 
-    private Behavior<Command> onCheck() {
+    private Behavior<Command> onReady() { rememberAppliedIndex(); return this; }
+
+private void rememberAppliedIndex() { appliedIndexes.addLast(sources.metadata().current().appliedIndex()); if (appliedIndexes.size() > FIRST_ELECTION_CHECKS) { appliedIndexes.removeFirst(); } }
+
+private Behavior<Command> onCheck() {
         byTimer = true;
         startCheck();
         return this;
@@ -169,7 +185,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
                 sources.leaders()::leaderOf,
                 message.statuses(),
                 message.quiesced(),
-                committedBefore,
+                committedBefore, appliedIndexes.isEmpty() ? Long.MAX_VALUE : appliedIndexes.getFirst(),
                 sources.reserve(),
                 sources.disk().state(),
                 sources.files().get(),
@@ -187,7 +203,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
             previousCommitted = result.committed();
             wasReady |= sources.readiness().isReady();
             if (wasReady) {
-                logChanges(report);
+                logChanges(report); rememberAppliedIndex();
             }
         }
         List<CompletableFuture<HealthReport>> waiters = List.copyOf(waiting);

@@ -52,7 +52,8 @@ class HealthCheckTest {
     private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
     private List<String> missing = List.of();
     private Set<Integer> alive = Set.of(1, 2, 3);
-    private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
+    private long newAfterIndex = TOPIC;
+private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
     private List<List<Integer>> replicas = List.of(List.of(1, 2, 3), List.of(2, 3, 1));
     private OptionalInt controller = OptionalInt.of(2);
     private DiskReport.State disk = new DiskReport.State(DiskSpace.NORMAL, 1_000_000);
@@ -146,8 +147,7 @@ class HealthCheckTest {
                 key -> Optional.ofNullable(leaders.get(key)),
                 statuses,
                 0,
-                committedBefore,
-                RESERVE,
+                committedBefore, newAfterIndex, RESERVE,
                 disk,
                 files,
                 List.of(),
@@ -214,7 +214,19 @@ class HealthCheckTest {
                         Problem.LINK_DOWN, "link between brokers 1 and 3", "its traffic is relayed by broker 2"));
     }
 
-    @Test
+    @Test void firstElectionOfANewPartitionIsNoProblemWhileItsBrokersRun() {
+newAfterIndex = TOPIC - 1;
+leaders.put(new PartitionKey(TOPIC, 1), leader(2, false));
+leaders.remove(LED_KEY);
+statuses.put(LED, Optional.empty());
+assertThat(findings()).isEmpty();
+assertThat(check().statistics().offlinePartitions()).isEqualTo(2);
+
+alive = Set.of(1, 2);
+assertThat(findings()).contains("NO_LEADER orders-0");
+}
+
+@Test
     void partitionWithoutReachableLeaderIsReported() {
         leaders.put(new PartitionKey(TOPIC, 1), leader(2, false));
         leaders.remove(LED_KEY);
