@@ -1,4 +1,5 @@
 package io.millrace.cli;
+import java.util.concurrent.atomic.AtomicInteger;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -576,12 +577,12 @@ class CliTest {
     }
 
     @Test
-    void waitReadyPrintsTheUnmetConditions() throws IOException {
+    void waitReadyPrintsTheUnmetConditionsOnlyIfItGivesUp() throws IOException { AtomicInteger requests = new AtomicInteger();
         HttpServer http = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         http.createContext("/ready", exchange -> {
             byte[] body =
                     "{\n  \"status\" : \"NOT_READY\",\n  \"missing\" : [ \"this\", \"that\" ]\n}\n".getBytes(UTF_8);
-            exchange.sendResponseHeaders(503, body.length);
+            exchange.sendResponseHeaders(requests.incrementAndGet() <= 2 ? 503 : 200, body.length);
             exchange.getResponseBody().write(body);
             exchange.close();
         });
@@ -594,6 +595,9 @@ class CliTest {
                     "1,127.0.0.1:" + http.getAddress().getPort());
             assertThat(result.status()).isEqualTo(1);
             assertThat(result.out()).endsWith("broker 1: not ready yet: this, that\n");
+
+result = run("wait-ready", "--broker", "1,127.0.0.1:" + http.getAddress().getPort());
+assertThat(result.out()).hasLineCount(1).endsWith("broker 1: ready\n");
         } finally {
             http.stop(0);
         }
