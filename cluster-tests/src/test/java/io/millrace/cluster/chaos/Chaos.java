@@ -32,6 +32,11 @@ final class Chaos implements AutoCloseable {
     private static final int EXIT_OUT_OF_MEMORY = 3;
 
     private static final int BROKERS = 3;
+
+/** The broker whose resources are sampled. A restart would hide a leak. */
+static final int SAMPLED_BROKER = 1;
+
+
     /**
      * How long after a fault ends a gap is still attributed to it, to allow for elections and leader discovery by
      * clients.
@@ -66,7 +71,8 @@ final class Chaos implements AutoCloseable {
     /** Present in a run with tiered storage. */
     private volatile Optional<TieredLoad> tiered = Optional.empty();
 
-    private final ProxiedCluster proxied;
+    private volatile Optional<ResourceUsage> resources = Optional.empty();
+private final ProxiedCluster proxied;
     private final NetworkProxy network;
     private final ProcessCluster cluster;
     /** Present in a secure run. */
@@ -124,6 +130,8 @@ final class Chaos implements AutoCloseable {
         tiered = Optional.of(new TieredLoad(directory, cluster, seed));
     }
 
+void sampleResources() { resources = Optional.of(new ResourceUsage(cluster, SAMPLED_BROKER, directory)); }
+
     /**
      * Runs the fault plan and returns whether all checks passed.
      *
@@ -172,7 +180,8 @@ final class Chaos implements AutoCloseable {
                 log("rotated the certificates of all brokers; new handshakes on all ports show the new serial numbers");
                 startNanos = System.nanoTime(); // the fault plan starts now
             }
-            for (Step step : steps()) {
+            resources.ifPresent(usage -> usage.start(millis));
+for (Step step : steps()) {
                 superviseUntil(step.atMillis());
                 if (step.begins()) {
                     begin(step.fault());
@@ -196,8 +205,7 @@ final class Chaos implements AutoCloseable {
                 outageMillis = reportAvailability(load, GAP_MILLIS_MIN + 1e3 * partitions / recordsPerSecond);
             }
             load.stop();
-            awaitAgreement();
-            if (tiered.isPresent()) {
+            awaitAgreement(); resources.ifPresent(ResourceUsage::print); if (tiered.isPresent()) {
                 tiered.get().awaitUploads();
             }
             if (consumers > 0) {
@@ -526,7 +534,7 @@ final class Chaos implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        members.close();
+        resources.ifPresent(ResourceUsage::close); members.close();
         kafkaClients.close();
         transfers.ifPresent(Transfers::close);
         queueLoad.ifPresent(QueueLoad::close);

@@ -19,7 +19,7 @@ final class ChaosMain {
     private static final String USAGE =
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
-                             [--transactions] [--queues] [--tiered] [--max-gap SECONDS] [--partitions N]
+                             [--transactions] [--queues] [--tiered] [--resources] [--max-gap SECONDS] [--partitions N]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -38,6 +38,7 @@ final class ChaosMain {
               --queues       also run a share group with key order, delayed messages and a route
               --tiered       tier all topics to SeaweedFS ('weed' must be on the PATH), read their history, and
                              make the store refuse connections, hang and reject the credentials
+              --resources    never kill broker 1, and sample its heap, threads, descriptors and internal topics
               --max-gap N    fail if such a gap lasts longer than N seconds (default: no limit)
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group (default: none)
@@ -57,7 +58,7 @@ final class ChaosMain {
     private boolean kafka;
     private boolean transactions;
     private boolean queues;
-    private boolean tiered;
+    private boolean tiered; private boolean resources;
 
     private ChaosMain() {}
 
@@ -83,7 +84,7 @@ final class ChaosMain {
                 case "--kafka" -> kafka = true;
                 case "--transactions" -> transactions = true;
                 case "--queues" -> queues = true;
-                case "--tiered" -> tiered = true;
+                case "--tiered" -> tiered = true; case "--resources" -> resources = true;
                 case "--minutes" -> millis = number(option, remaining) * 60_000;
                 case "--seconds" -> millis = number(option, remaining) * 1_000;
                 case "--max-gap" -> gapMillisMax = number(option, remaining) * 1_000;
@@ -148,17 +149,19 @@ final class ChaosMain {
                 + millis / 1_000 + " --seed " + seed + " --rate " + recordsPerSecond + " --partitions " + partitions
                 + (consumers > 0 ? " --consumers " + consumers : "")
                 + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
-                + (queues ? " --queues" : "") + (tiered ? " --tiered" : ""));
+                + (queues ? " --queues" : "") + (tiered ? " --tiered" : "") + (resources ? " --resources" : ""));
         List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis));
         if (tiered) {
             plan.addAll(FaultPlan.storeOutages(seed, millis));
         }
-        try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
+        if (resources) { plan = FaultPlan.withoutKillsOf(Chaos.SAMPLED_BROKER, plan); }
+try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
             closeOnExit(run);
             if (tiered) {
                 run.useTieredStorage();
             }
-            return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
+            if (resources) { run.sampleResources(); }
+return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
         }
     }
 
