@@ -82,7 +82,6 @@
     <h2.version>2.4.240</h2.version>
     <nats.version>2.25.3</nats.version>
     <jmh.version>1.37</jmh.version>
-    <xchart.version>3.8.8</xchart.version>
 
     <!-- The checks that are excluded from -Xlint:all. -->
     <lint.excluded>-processing,-serial,-classfile</lint.excluded>
@@ -580,26 +579,6 @@
         <groupId>io.nats</groupId>
         <artifactId>jnats</artifactId>
         <version>${nats.version}</version>
-      </dependency>
-      <!-- Pictures of latency distributions, as PNG: what it brings for other formats is left out. -->
-      <dependency>
-        <groupId>org.knowm.xchart</groupId>
-        <artifactId>xchart</artifactId>
-        <version>${xchart.version}</version>
-        <exclusions>
-          <exclusion>
-            <groupId>de.erichseifert.vectorgraphics2d</groupId>
-            <artifactId>VectorGraphics2D</artifactId>
-          </exclusion>
-          <exclusion>
-            <groupId>de.rototor.pdfbox</groupId>
-            <artifactId>graphics2d</artifactId>
-          </exclusion>
-          <exclusion>
-            <groupId>com.madgag</groupId>
-            <artifactId>animated-gif-lib</artifactId>
-          </exclusion>
-        </exclusions>
       </dependency>
     </dependencies>
   </dependencyManagement>

@@ -1,33 +1,35 @@
 # Sourced by bin/bench: measures operational scenarios on a temporary quickstart cluster, and prints the median and
 # range of each figure. Linux only.
-# shellcheck shell=bash disable=SC2154 # bin/bench sets java.
+# shellcheck shell=bash disable=SC2154 # bin/bench sets java and out.
 
 usage() {
   cat <<'TEXT'
-Usage: bin/bench scenarios SCENARIO... [--runs N] [--partitions N] [--mebibytes N]
+Usage: bin/bench scenarios SCENARIO... [--runs N] [--rounds N] [--partitions N] [--mebibytes N]
 
 Scenarios:
   idle         CPU time and heap of three brokers with --partitions idle partitions (needs jcmd from the JDK)
   rebuild      time to rebuild a lost replica of --mebibytes
   readers      load on a leader while six consumers read --mebibytes from it, or from its followers
+  events       EventBusBenchmarkSample, after --rounds of warm-up
 
-  --runs N         runs of rebuild and readers; default: 3
+  --runs N         runs of rebuild, readers and events; default: 3
+  --rounds N       default: 80
   --partitions N   default: 1000
   --mebibytes N    default: 1024
 TEXT
 }
 
-runs=3 partitions=1000 mebibytes=1024 scenarios=()
+runs=3 rounds=80 partitions=1000 mebibytes=1024 scenarios=()
 while [ $# -gt 0 ]; do
   case "$1" in
-    --runs | --partitions | --mebibytes)
+    --runs | --rounds | --partitions | --mebibytes)
       case "${2:-}" in
         '' | *[!0-9]*) echo "bench: $1 needs a number" >&2 && exit 2 ;;
       esac
       printf -v "${1#--}" %s "$2"
       shift 2
       ;;
-    idle | rebuild | readers) scenarios+=("$1") && shift ;;
+    idle | rebuild | readers | events) scenarios+=("$1") && shift ;;
     -h | --help) usage && exit 0 ;;
     *) usage >&2 && exit 2 ;;
   esac
@@ -133,6 +135,23 @@ readers() {
     awk '{ print $3 / 1048576 }' "$data/readers$how" | spread "$of: records read through the leader, MiB"
     awk '{ print $1 }' "$data/readers$how" | spread "$of: until all had read everything, s"
   done
+}
+
+events() {
+  local paces=()
+  for _ in $(seq "$rounds"); do paces+=(0); done
+  for _ in $(seq "$runs"); do paces+=(0 4000); done
+  mkdir -p "$out"
+  # A round prints four lines. The size of the burst takes the place of the system in the samples.
+  "${java[0]}" -Xmx64m -XX:+UseSerialGC -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 \
+    -cp 'samples/target/millrace-samples.jar:samples/target/lib/*' io.millrace.samples.EventBusBenchmarkSample \
+    "$MILLRACE_BOOTSTRAP" "${paces[@]}" | awk -v rounds="$rounds" -v file="$out/samples.tsv" -v OFS='\t' '
+    function sample(metric, value) { print (round ? "pace " $1 : "cold"), metric, $2 " events", round, value >file }
+    $1 !~ /^[0-9]+$/ { print; next }
+    { round = int(lines++ / 4) }
+    round == 0 || round >= rounds {
+      print; sample("events/s", $3); sample("mean, ms", $4); sample("p99, ms", $5); sample("heap, MB", $7)
+    }'
 }
 
 quickstart start >/dev/null # also creates the class archives

@@ -1,4 +1,5 @@
 package io.millrace.benchmarks.cluster;
+import io.millrace.benchmarks.report.SampleLog;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
@@ -104,13 +105,16 @@ public final class BenchMain implements Callable<Integer> {
             description = "The scenarios to run. Default: all of the chosen workload.")
     private List<Scenario> scenarios = List.of();
 
+@Option(names = "--only", paramLabel = "SCENARIO=NAME,...", description = "Limits a scenario to these systems.")
+private Map<Scenario, String> only = new EnumMap<>(Scenario.class);
+
     @Option(names = "--runs", paramLabel = "N", description = "Number of repetitions. Default: 3.")
     private int runs = 3;
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            description = "Duration of each measurement in seconds; at least 10 for 'queues'. Default: 15.")
+            description = "Duration of each measurement in seconds; at least 10 for repeated 'queues'. Default: 15.")
     private int seconds = 15;
 
     @Option(
@@ -167,7 +171,7 @@ public final class BenchMain implements Callable<Integer> {
 
     private final Map<ClusterKind, ServerCluster> servers = new EnumMap<>(ClusterKind.class);
     private final Map<SystemUnderTest, DriverProcess> drivers = new EnumMap<>(SystemUnderTest.class);
-    private final Results results = new Results();
+    
     private final List<String> problems = new ArrayList<>();
     private @Nullable Path directory;
     private volatile boolean stopping;
@@ -223,18 +227,20 @@ public final class BenchMain implements Callable<Integer> {
         Files.createDirectories(out);
         directory = Files.createTempDirectory("millrace-bench-");
         Runtime.getRuntime().addShutdownHook(new Thread(this::stop)); // also on Ctrl-C
-        Machine machine = Machine.current(directory);
+        SampleLog samples = new SampleLog(out);
+long diskBefore = DiskProbe.megabytesPerSecond(directory);
         List<SystemUnderTest> measured = start();
         if (measured.isEmpty()) {
             log("no system is available to measure");
             return 1;
         }
-        warmUp(measured);
-        measure(measured);
+        describe(measured, samples); warmUp(measured); measure(measured, samples);
         if (stopping) {
             return 1;
         }
-        report(machine, measured);
+        samples.note("Disk writes with fsync: " + diskBefore + " MB/s before a comparison, and " + DiskProbe.megabytesPerSecond(directory) + " MB/s after it");
+samples.print();
+problems.forEach(problem -> log("FAILED: %s", problem));
         return problems.isEmpty() ? 0 : 1;
     }
 
@@ -364,10 +370,13 @@ public final class BenchMain implements Callable<Integer> {
                 Scenario.QUEUES,
                 Scenario.TRANSACTIONS)) {
             for (SystemUnderTest system : measured) {
-                if (scenarios.stream().noneMatch(scenario::warmsUp) || !scenario.kind.supports(system)) {
+                if (scenarios.stream().noneMatch(other -> scenario.warmsUp(other) && includes(other, system))) {
                     continue;
                 }
                 int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
+if (servers.get(system.servers) instanceof NatsCluster) {
+total = Math.min(total, WARM_UP_ROUND_SECONDS); // Only its client has a JIT compiler.
+}
                 log("warming up %s: %s, %d s", system, scenario, total);
                 for (int remaining = total; remaining > 0 && !stopping; remaining -= WARM_UP_ROUND_SECONDS) {
                     int round = Math.min(remaining, WARM_UP_ROUND_SECONDS);
@@ -381,50 +390,37 @@ public final class BenchMain implements Callable<Integer> {
         }
     }
 
-    private void measure(List<SystemUnderTest> measured) throws Exception {
-        int count = 0;
-        long total = runs
-                * scenarios.stream()
-                        .mapToLong(scenario -> measured.stream()
-                                .filter(scenario.kind::supports)
-                                .count())
-                        .sum();
-        List<SystemUnderTest> order = new ArrayList<>(measured);
-        for (Scenario scenario : scenarios) {
-            int duration =
-                    scenario == Scenario.QUEUES && !quick ? Math.max(seconds, QueueScenario.SECONDS_MIN) : seconds;
-            for (int repetition = 0; repetition < runs; repetition++) {
-                for (SystemUnderTest system : order) {
-                    if (stopping) {
-                        return;
-                    }
-                    if (!scenario.kind.supports(system)) {
-                        continue;
-                    }
-                    TaskResult result =
-                            run(task(system, scenario, scenario.partitions, warmUpSeconds, duration), system);
-                    results.add(new Measurement(repetition, scenario, system, result));
-                    log(
-                            "%d/%d  run %d  %-9s %-18s %s",
-                            ++count, total, repetition + 1, scenario, system, summary(scenario, result));
-                }
-                Collections.rotate(order, 1);
-            }
-        }
-    }
+    private boolean includes(Scenario scenario, SystemUnderTest system) {
+String names = only.getOrDefault(scenario, system.label);
+return scenario.kind.supports(system) && List.of(names.split(",", -1)).contains(system.label);
+}
 
-    private static String summary(Scenario scenario, TaskResult result) {
-        if (result.problem() != null) {
-            return "FAILED: " + result.problem();
-        }
-        List<String> parts = new ArrayList<>();
-        for (Metric metric : scenario.kind.metrics().subList(0, 2)) {
-            parts.add(metric.format(Objects.requireNonNull(result.metrics().get(metric))) + " " + metric.label);
-        }
-        return String.join(", ", parts);
-    }
+private void measure(List<SystemUnderTest> measured, SampleLog samples) throws Exception {
+for (Scenario scenario : scenarios) {
+List<SystemUnderTest> order = new ArrayList<>(measured);
+order.removeIf(system -> !includes(scenario, system));
+int duration = scenario == Scenario.QUEUES && runs > 1 ? Math.max(seconds, QueueScenario.SECONDS_MIN) : seconds;
+for (int run = 1; run <= runs; run++) {
+for (SystemUnderTest system : order) {
+if (stopping) { return; }
+TaskResult result = run(task(system, scenario, scenario.partitions, warmUpSeconds, duration), system);
+for (Metric metric : scenario.kind.metrics()) {
+double value = result.metrics().getOrDefault(metric, Double.NaN);
+samples.add(scenario.label, metric.label, system.label, run, value);
+}
+log("%s, run %d of %d, %-18s %s", scenario, run, runs, system, summary(scenario, result));
+}
+Collections.rotate(order, 1);
+}
+}
+}
 
-    private TaskResult run(Task task, SystemUnderTest system) throws Exception {
+private static String summary(Scenario scenario, TaskResult result) {
+Metric first = scenario.kind.metrics().get(0);
+return result.problem() != null ? "FAILED: " + result.problem() : String.format(Locale.ROOT, "%,.1f %s", result.metrics().get(first), first.label);
+}
+
+private TaskResult run(Task task, SystemUnderTest system) throws Exception {
         switchTo(system);
         TaskResult result = execute(task, system);
         if (result.problem() != null && !stopping) {
@@ -502,44 +498,14 @@ public final class BenchMain implements Callable<Integer> {
 
     // Reporting.
 
-    private void report(Machine machine, List<SystemUnderTest> measured) throws IOException {
-        StringBuilder text = new StringBuilder();
-        text.append(String.format(
-                Locale.ROOT,
-                "%s: %d processors, %s, %s, Java %s; load average %s before, %s after;"
-                        + " disk fsync throughput %d MB/s before, %d after%n",
-                machine.date(),
-                machine.processors(),
-                machine.memory(),
-                machine.kernel(),
-                machine.java(),
-                machine.loadAverage(),
-                Machine.loadAverageNow(),
-                machine.diskMegabytesPerSecond(),
-                DiskProbe.megabytesPerSecond(Objects.requireNonNull(directory))));
-        text.append(String.format(
-                Locale.ROOT,
-                "RF 3, %d runs of %d s, each after %d s of warm-up; medians and (ranges); ratios are per run%n",
-                runs,
-                seconds,
-                warmUpSeconds));
-        for (SystemUnderTest system : measured) {
-            String what = Objects.requireNonNull(servers.get(system.servers)).description();
-            text.append(String.format(Locale.ROOT, "- %s: %s; %s%n", system, what, system.durability));
-        }
-        text.append('\n').append(ResultsTable.of(results, scenarios, measured));
-        problems.forEach(problem -> text.append("FAILED: ").append(problem).append('\n'));
-        System.out.print("\n" + text);
-        Files.writeString(out.resolve("table.md"), text);
-        ObjectMapper json = new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
-        json.writeValue(
-                out.resolve("results.json").toFile(),
-                Map.of("machine", machine, "seconds", seconds, "measurements", results.all(), "problems", problems));
-        LatencyChart.write(results, Scenario.LATENCY, measured, out.resolve("latency.png"));
-        log("written to %s: table.md, results.json, latency.png", out);
-    }
+    private void describe(List<SystemUnderTest> measured, SampleLog samples) {
+samples.note(Machine.description());
+log("the load average is %s", Machine.loadAverageNow());
+measured.forEach(system -> log("%s: %s", system, system.durability));
+servers.values().stream().filter(cluster -> !(cluster instanceof MillraceCluster)).forEach(cluster -> samples.note(cluster.description()));
+}
 
-    public static void log(String format, Object... arguments) {
+public static void log(String format, Object... arguments) {
         System.err.printf(Locale.ROOT, format + "%n", arguments);
     }
 }

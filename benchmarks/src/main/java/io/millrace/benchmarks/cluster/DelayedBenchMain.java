@@ -1,4 +1,5 @@
 package io.millrace.benchmarks.cluster;
+import io.millrace.benchmarks.report.SampleLog;
 
 import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.benchmarks.servers.MillraceCluster;
@@ -62,6 +63,9 @@ final class DelayedBenchMain implements Callable<Integer> {
     @Option(names = "--messages", paramLabel = "N", description = "Number of pending messages. Default: 1000000.")
     private int messages = 1_000_000;
 
+@Option(names = "--runs", paramLabel = "N", description = "Repetitions, each on a new cluster. Default: 3.")
+private int runs = 3;
+
     @Option(
             names = "--seconds",
             paramLabel = "N",
@@ -75,8 +79,11 @@ final class DelayedBenchMain implements Callable<Integer> {
     @Option(names = "--home", paramLabel = "DIR", required = true, hidden = true)
     private Path home;
 
+@Option(names = "--out", required = true, hidden = true)
+private Path out = Path.of("");
+
     private final List<byte[]> values = Payloads.random(1_024);
-    private int nextKey;
+    private int nextKey; private int run;
 
     private DelayedBenchMain() {}
 
@@ -87,10 +94,21 @@ final class DelayedBenchMain implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Path directory = Files.createTempDirectory("millrace-bench-");
-        MillraceCluster cluster = new MillraceCluster(home, "", directory, basePort, false);
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(cluster, directory)));
-        cluster.start();
+        for (run = 1; run <= runs; run++) {
+Path directory = Files.createTempDirectory("millrace-bench-");
+MillraceCluster cluster = new MillraceCluster(home, "", directory, basePort, false);
+Thread cleanup = new Thread(() -> stop(cluster, directory));
+Runtime.getRuntime().addShutdownHook(cleanup);
+cluster.start();
+measurePhases(cluster);
+stop(cluster, directory);
+Runtime.getRuntime().removeShutdownHook(cleanup);
+}
+new SampleLog(out).print();
+return 0;
+}
+
+private void measurePhases(MillraceCluster cluster) throws IOException {
         try (MillraceClient client = MillraceClient.builder()
                         .bootstrap(cluster.bootstrap())
                         .timeout(TIMEOUT)
@@ -104,9 +122,9 @@ final class DelayedBenchMain implements Callable<Integer> {
             Scheduler scheduler = client.scheduler();
             List<Long> pids = new ArrayList<>(cluster.pids());
 
-            printMemory("empty", pids);
+            recordMemory("empty", pids);
             fill(scheduler);
-            printMemory("filled", pids);
+            recordMemory("filled", pids);
             measure("warm-up", scheduler, consumer, seconds, Duration.ofSeconds(1), () -> {});
             measure("steady", scheduler, consumer, seconds, Duration.ofSeconds(1), () -> {});
 
@@ -119,9 +137,7 @@ final class DelayedBenchMain implements Callable<Integer> {
                     FAILOVER_SECONDS,
                     Duration.ofSeconds(FAILOVER_SECONDS),
                     () -> ProcessHandle.of(victim).orElseThrow().destroyForcibly());
-            printMemory("after the failover", pids);
-        }
-        return 0;
+            recordMemory("failover", pids); }
     }
 
     private void fill(Scheduler scheduler) {
@@ -134,8 +150,7 @@ final class DelayedBenchMain implements Callable<Integer> {
             }
         }
         inFlight.forEach(CompletableFuture::join);
-        double elapsed = (System.nanoTime() - startNanos) / 1e9;
-        print("Scheduled %,d messages in %.1f s (%,.0f/s)", messages, elapsed, messages / elapsed);
+        record("filled", "time to schedule, s", (System.nanoTime() - startNanos) / 1e9);
     }
 
     /** Schedules messages at a constant rate, runs the action once they are stored, and prints their lateness. */
@@ -176,12 +191,9 @@ final class DelayedBenchMain implements Callable<Integer> {
             }
         }
         sender.join();
-        print(
-                "Lateness, %s: p50 %,d ms, p99 %,d ms, maximum %,d ms",
-                phase,
-                lateMillis.getValueAtPercentile(50),
-                lateMillis.getValueAtPercentile(99),
-                lateMillis.getMaxValue());
+        record(phase, "lateness, p50, ms", (double) lateMillis.getValueAtPercentile(50));
+record(phase, "lateness, p99, ms", (double) lateMillis.getValueAtPercentile(99));
+record(phase, "lateness, maximum, ms", (double) lateMillis.getMaxValue());
     }
 
     private List<ProducerRecord> records(int count) {
@@ -202,7 +214,7 @@ final class DelayedBenchMain implements Callable<Integer> {
         return Collections.max(records.entrySet(), Map.Entry.comparingByValue()).getKey();
     }
 
-    private static void printMemory(String phase, List<Long> pids) throws IOException {
+    private void recordMemory(String phase, List<Long> pids) throws IOException {
         List<Long> heap = new ArrayList<>();
         List<Long> resident = new ArrayList<>();
         for (long pid : pids) {
@@ -215,7 +227,7 @@ final class DelayedBenchMain implements Callable<Integer> {
                     .reduce(Long::sum)
                     .orElseThrow(() -> new IOException("jcmd did not report the heap of process " + pid)));
         }
-        print("Memory per broker, %s: live heap %s MiB, RSS %s MiB", phase, heap, resident);
+        record(phase, "largest live heap, MiB", Collections.max(heap).doubleValue()); record(phase, "largest RSS, MiB", Collections.max(resident).doubleValue());
     }
 
     private static String jcmd(long pid, String command) throws IOException {
@@ -232,12 +244,12 @@ final class DelayedBenchMain implements Callable<Integer> {
         try {
             cluster.close();
         } catch (IOException e) {
-            print("Cannot stop the brokers: %s", e);
+            BenchMain.log("Cannot stop the brokers: %s", e);
         }
         BenchMain.delete(directory);
     }
 
-    private static void print(String format, Object... arguments) {
-        System.out.printf(Locale.ROOT, format + "%n", arguments);
-    }
+    private void record(String phase, String metric, double value) {
+BenchMain.log("run %d, %s, %s: %,.0f", run, phase, metric, value);
+new SampleLog(out).add(phase, metric, "millrace", run, value); }
 }

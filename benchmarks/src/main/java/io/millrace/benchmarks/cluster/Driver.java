@@ -48,7 +48,7 @@ public final class Driver {
             client.createTopic(task.topic(), task.partitions());
             if (task.kind() == Scenario.Kind.QUEUES) {
                 new QueueScenario(client, task).fill();
-            }
+            } else if (task.kind() == Scenario.Kind.READ) { new ReadScenarios(client, task).write(task.megabytes()); }
             topic = task.topic();
         }
         try {
@@ -109,7 +109,7 @@ public final class Driver {
         } finally {
             client.deleteTopic(task.topic());
         }
-        return new TaskResult(null, Map.of(), null);
+        return new TaskResult(null, Map.of());
     }
 
     private TaskResult throughput(Task task) throws Exception {
@@ -121,7 +121,7 @@ public final class Driver {
         metrics.put(Metric.SERVER_CPU, meter.serverCpuSeconds() / result.acknowledged() * 1e6);
         metrics.put(Metric.SERVER_RSS, meter.serverRssMebibytes());
         metrics.put(Metric.SERVER_RSS_PER_RECORDS, meter.serverRssMebibytes() / result.acknowledged() * 1e6);
-        return new TaskResult(null, metrics, null);
+        return new TaskResult(null, metrics);
     }
 
     private TaskResult latency(Task task) throws Exception {
@@ -132,7 +132,7 @@ public final class Driver {
         metrics.put(Metric.P99, result.latencyMillis(99));
         metrics.put(Metric.P999, result.latencyMillis(99.9));
         metrics.put(Metric.SERVER_CPU, meter.serverCpuSeconds() / result.acknowledged() * 1e6);
-        return new TaskResult(null, metrics, encoded(result.latencyMicros()));
+        return new TaskResult(null, metrics);
     }
 
     private LoadGenerator.Result load(Task task, int rate, boolean linger, ResourceMeter meter) throws Exception {
@@ -161,7 +161,7 @@ public final class Driver {
             metrics.put(Metric.BATCH_100, median(() -> asBatch(batching, 100)));
             metrics.put(Metric.SINGLE_1000, median(() -> oneAtATime(single, 1_000)));
             metrics.put(Metric.BATCH_1000, median(() -> asBatch(batching, 1_000)));
-            return new TaskResult(null, metrics, null);
+            return new TaskResult(null, metrics);
         }
     }
 
@@ -213,9 +213,5 @@ public final class Driver {
         }
     }
 
-    static String encoded(Histogram histogram) {
-        ByteBuffer buffer = ByteBuffer.allocate(histogram.getNeededByteBufferCapacity());
-        int length = histogram.encodeIntoCompressedByteBuffer(buffer);
-        return Base64.getEncoder().encodeToString(Arrays.copyOf(buffer.array(), length));
-    }
+    
 }

@@ -52,7 +52,7 @@ final class KeyedScenarios {
 
     TaskResult throughput() throws Exception {
         produce(0, KEYS);
-        return new TaskResult(null, metrics, null);
+        return new TaskResult(null, metrics);
     }
 
     TaskResult delivery() throws Exception {
@@ -80,7 +80,7 @@ final class KeyedScenarios {
         }
         metrics.put(Metric.END_TO_END_P50, micros.getValueAtPercentile(50) / 1e3);
         metrics.put(Metric.END_TO_END_P99, micros.getValueAtPercentile(99) / 1e3);
-        return new TaskResult(null, metrics, null);
+        return new TaskResult(null, metrics);
     }
 
     private LoadClient.Receiver consume(Consumer<byte[]> handler) {

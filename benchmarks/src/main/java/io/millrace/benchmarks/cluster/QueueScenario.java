@@ -64,8 +64,7 @@ final class QueueScenario {
                         Metric.CLIENT_CPU,
                         meter.clientCpuSeconds() / measuredMessages * 1e6,
                         Metric.SERVER_RSS,
-                        meter.serverRssMebibytes()),
-                null);
+                        meter.serverRssMebibytes()));
     }
 
     private void consume(String group) throws Exception {

@@ -31,7 +31,7 @@ final class ReadScenarios {
     }
 
     TaskResult read() throws Exception {
-        int records = write(task.megabytes());
+        int records = records(task.megabytes());
         warmUp(1, records);
         ResourceMeter warm = new ResourceMeter(task);
         double warmSeconds = readAll(1, records, warm);
@@ -43,7 +43,7 @@ final class ReadScenarios {
         metrics.put(Metric.READ_COLD, records / coldSeconds);
         metrics.put(Metric.FROM_DISK, 100.0 * cold.serverReadBytes() / records / task.recordBytes());
         metrics.put(Metric.SERVER_RSS, cold.serverRssMebibytes());
-        return new TaskResult(null, metrics, null);
+        return new TaskResult(null, metrics);
     }
 
     TaskResult fanOut() throws Exception {
@@ -53,7 +53,7 @@ final class ReadScenarios {
         double seconds = readAll(CONSUMERS, records, meter);
         Map<Metric, Double> metrics = usage(meter, (long) CONSUMERS * records);
         metrics.put(Metric.READ_BY_ALL, CONSUMERS * records / seconds);
-        return new TaskResult(null, metrics, null);
+        return new TaskResult(null, metrics);
     }
 
     private static Map<Metric, Double> usage(ResourceMeter meter, long records) {
@@ -64,8 +64,8 @@ final class ReadScenarios {
     }
 
     /** Writes the given amount of data, and returns the number of records. */
-    private int write(int megabytes) throws Exception {
-        int records = (int) (megabytes * 1_000_000L / task.recordBytes());
+    int write(int megabytes) throws Exception {
+        int records = records(megabytes);
         try (LoadClient.Sender sender =
                 client.sender(task.topic(), task.partitions(), Payloads.random(task.recordBytes()), true)) {
             Driver.send(sender, 0, records);
@@ -155,6 +155,8 @@ final class ReadScenarios {
         metrics.put(Metric.END_TO_END_P50, micros.getValueAtPercentile(50) / 1e3);
         metrics.put(Metric.END_TO_END_P99, micros.getValueAtPercentile(99) / 1e3);
         metrics.put(Metric.END_TO_END_P999, micros.getValueAtPercentile(99.9) / 1e3);
-        return new TaskResult(null, metrics, Driver.encoded(micros));
+        return new TaskResult(null, metrics);
     }
+
+private int records(int megabytes) { return (int) (megabytes * 1_000_000L / task.recordBytes()); }
 }

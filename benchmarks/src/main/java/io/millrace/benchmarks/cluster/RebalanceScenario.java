@@ -77,7 +77,7 @@ final class RebalanceScenario {
         metrics.put(Metric.PAUSE_MOVED, movedMillis);
         metrics.put(Metric.REBALANCE_TIME, rebalanceSeconds);
         metrics.put(Metric.MOVED, (double) moved);
-        return new TaskResult(null, metrics, null);
+        return new TaskResult(null, metrics);
     }
 
     private void join(int member) throws Exception {

@@ -118,7 +118,7 @@ enum Scenario {
 
         /** Returns whether consecutive runs share a topic, because it takes long to create or to fill. */
         boolean keepsTopic() {
-            return work == Workload.KEYED || this == QUEUES;
+            return work == Workload.KEYED || this == QUEUES || this == READ;
         }
 
         boolean isPaced() {

@@ -8,14 +8,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param problem why the task failed, or null if it succeeded
  * @param metrics the measured values
- * @param latencies a compressed HdrHistogram of microseconds in Base64, or null if the task measures no latencies
  */
-record TaskResult(@Nullable String problem, Map<Metric, Double> metrics, @Nullable String latencies) {
+record TaskResult(@Nullable String problem, Map<Metric, Double> metrics) {
     TaskResult {
         metrics = Map.copyOf(metrics);
     }
 
     static TaskResult failed(String problem) {
-        return new TaskResult(problem, Map.of(), null);
+        return new TaskResult(problem, Map.of());
     }
 }

@@ -51,8 +51,7 @@ final class TransactionScenario {
                             Metric.TRANSACTIONS_PER_SECOND, committed / seconds,
                             Metric.COMMIT_P50, commitMicros.getValueAtPercentile(50) / 1e3,
                             Metric.COMMIT_P99, commitMicros.getValueAtPercentile(99) / 1e3,
-                            Metric.SERVER_CPU, meter.serverCpuSeconds() / (committed * RECORDS) * 1e6),
-                    null);
+                            Metric.SERVER_CPU, meter.serverCpuSeconds() / (committed * RECORDS) * 1e6));
         } finally {
             threads.shutdownNow();
             producers.forEach(KafkaProducer::close);

@@ -1,4 +1,6 @@
 package io.millrace.benchmarks.failover;
+import io.millrace.benchmarks.report.SampleLog;
+import io.millrace.benchmarks.failover.WaitTimeline.Outage;
 
 import static io.millrace.benchmarks.cluster.BenchMain.log;
 import static io.millrace.benchmarks.cluster.SystemUnderTest.KAFKA;
@@ -108,7 +110,6 @@ final class FailoverMain implements Callable<Integer> {
     @Option(names = "--download-only", hidden = true)
     private boolean downloadOnly;
 
-    private final Map<String, Map<Operation, String>> rows = new TreeMap<>();
     private BrokerNetwork network;
     private int failures;
 
@@ -142,21 +143,7 @@ final class FailoverMain implements Callable<Integer> {
         network.create();
         measureAll(systems.stream().filter(system -> system != KAFKA).toList());
         measureAll(systems.stream().filter(system -> system == KAFKA).toList());
-        StringBuilder table = new StringBuilder(
-                """
-                The longest wait of each run, in seconds. '>': still waiting at the end. '(+N)': later gaps over 1 s.
-
-                | Fault | System | Writes | Reads | Group commits | New producers | Topic creation |
-                | --- | --- | ---: | ---: | ---: | ---: | ---: |
-                """);
-        rows.forEach((name, cells) -> {
-            table.append("| ").append(name);
-            List.of(Operation.values()).forEach(each -> table.append(" | ").append(cells.getOrDefault(each, "")));
-            table.append(" |\n");
-        });
-        System.out.println(table);
-        Files.writeString(out.resolve("results.md"), table);
-        log("%d measurements failed; the results and broker logs are in %s", failures, out);
+        new SampleLog(out).print(); log("%d measurements failed", failures);
         return failures == 0 ? 0 : 1;
     }
 
@@ -228,7 +215,7 @@ final class FailoverMain implements Callable<Integer> {
                             || !loads.values().stream().allMatch(load -> load.worksSince(start + SETTLE_SECONDS)))) {
                 Thread.sleep(100);
             }
-            loads.forEach((system, load) -> report(fault, system, load, normalStart));
+            loads.forEach((system, load) -> report(fault, system.toString(), run + 1, load, normalStart));
         } finally {
             network.repair();
             cluster.signal("CONT", victim);
@@ -262,18 +249,22 @@ final class FailoverMain implements Callable<Integer> {
         return start;
     }
 
-    private void report(Fault fault, SystemUnderTest system, FailoverLoad load, double normalStart) {
-        Map<Operation, String> cells = new TreeMap<>();
-        load.outages()
-                .forEach((operation, outage) -> cells.put(
-                        operation,
-                        (outage.unfinished() ? ">" : "")
-                                + String.format(Locale.ROOT, "%.1f", Math.max(0, outage.seconds() - normalStart))
-                                + (fault.isCut() || outage.laterGaps() > 0 ? " (+" + outage.laterGaps() + ")" : "")));
-        log("  %s: %s", system, cells);
-        var row = rows.computeIfAbsent(fault + " | " + system, key -> new TreeMap<>());
-        cells.forEach((operation, cell) -> row.merge(operation, cell, (earlier, next) -> earlier + ", " + next));
-    }
+    private void report(Fault fault, String system, int run, FailoverLoad load, double normalStart) {
+Map<String, Outage> outages = new TreeMap<>();
+load.outages().forEach((operation, outage) -> {
+outages.put(operation.name().toLowerCase(Locale.ROOT).replace('_', ' '), outage);
+if (operation != Operation.NEW_PRODUCER && operation != Operation.CREATE_TOPIC) {
+outages.merge("running clients", outage, Outage::worst);
+}
+});
+SampleLog samples = new SampleLog(out);
+outages.forEach((name, outage) -> {
+double wait = Math.max(0, outage.seconds() - normalStart);
+log("  %s, %s: %.1f s", system, name, wait);
+samples.add(fault.toString(), name + ", longest wait, s", system, run, wait, outage.unfinished());
+samples.add(fault.toString(), name + ", later gaps over 1 s", system, run, (double) outage.laterGaps());
+});
+}
 
     /** Returns the seconds from the start of a killed broker in a healthy cluster to its first Metadata response. */
     private double normalStart(FailoverCluster cluster, Admin admin, List<SystemUnderTest> clients) throws Exception {

@@ -1,8 +1,10 @@
 package io.millrace.benchmarks.failover;
+import io.millrace.benchmarks.report.SampleLog;
+import java.util.stream.Stream;
+import java.util.function.ObjDoubleConsumer;
 
 import static io.millrace.benchmarks.cluster.BenchMain.log;
 
-import io.millrace.benchmarks.cluster.Spread;
 import io.millrace.benchmarks.machine.DeviceUsage;
 import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.benchmarks.servers.KafkaCluster;
@@ -84,8 +86,6 @@ public final class StartupMain implements Callable<Integer> {
     /** The checkout of each system. */
     private final Map<String, Path> systems = new LinkedHashMap<>();
 
-    /** The values of all runs, by the label of their line in the summary. */
-    private final Map<String, List<Double>> figures = new TreeMap<>();
 
     private StartupMain() {}
 
@@ -111,27 +111,20 @@ public final class StartupMain implements Callable<Integer> {
         List<String> order = new ArrayList<>(systems.keySet());
         // Run 0 is not counted. It warms up the client and the page cache, and creates the partitions for restarts.
         for (int run = 0; run <= runs; run++) {
-            Map<String, Double> seconds = new HashMap<>();
+            
             for (String system : order) {
                 boolean isNew = mode == Mode.LAUNCH || run == 0;
                 if (isNew) {
                     clusters.put(system, configure(system, run));
                 }
                 FailoverCluster cluster = Objects.requireNonNull(clusters.get(system));
-                seconds.put(system, measure(system, run, cluster, isNew));
+                measure(system, run, cluster, isNew);
                 cluster.stop(kill || mode == Mode.LAUNCH || run == runs ? "KILL" : "TERM");
             }
-            double own = Objects.requireNonNull(seconds.remove(MILLRACE));
-            for (var other : seconds.entrySet()) {
-                add(run, "time, millrace / " + other.getKey(), own / other.getValue());
-            }
+            
             Collections.rotate(order, 1);
         }
-        figures.forEach((label, values) -> {
-            Spread spread = Spread.of(values).orElseThrow();
-            System.out.printf(
-                    Locale.ROOT, "%-60s %.2f (%.2f-%.2f)%n", label, spread.median(), spread.min(), spread.max());
-        });
+        new SampleLog(out).print();
         return 0;
     }
 
@@ -158,7 +151,7 @@ public final class StartupMain implements Callable<Integer> {
     }
 
     /** Starts the brokers, and returns the seconds until each partition has acknowledged a record. */
-    private double measure(String system, int run, FailoverCluster cluster, boolean isNew) throws Exception {
+    private void measure(String system, int run, FailoverCluster cluster, boolean isNew) throws Exception {
         Map<String, Object> settings = clientSettings(cluster);
         DeviceUsage.sync();
         long startNanos = System.nanoTime();
@@ -168,29 +161,46 @@ public final class StartupMain implements Callable<Integer> {
         }
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
             var unused = producer.partitionsFor(TOPIC); // Unlike a send, this throws if no broker responds.
-            List<Future<?>> writes = new ArrayList<>();
-            for (int partition = 0; partition < partitions; partition++) {
-                writes.add(producer.send(new ProducerRecord<>(TOPIC, partition, null, new byte[100])));
-            }
-            for (Future<?> write : writes) {
-                write.get();
-            }
-            double seconds = (System.nanoTime() - startNanos) / 1e9;
-            double cpuSeconds = ProcessUsage.of(cluster.pids()).cpuSeconds();
-            String name =
-                    system + (usesClassArchive(cluster.pids().get(0)) ? " with" : " without") + " a class archive";
-            log("%s  %s: %.2f s, broker CPU time %.1f s", run == 0 ? "setup" : "run " + run, name, seconds, cpuSeconds);
-            add(run, "time, s, " + name, seconds);
-            add(run, "broker CPU time, s, " + name, cpuSeconds);
-            return seconds;
-        }
-    }
+            writeToAll(producer);
+            String phase = run == 0 ? "setup" : mode.name().toLowerCase(Locale.ROOT);
+ObjDoubleConsumer<String> record = (metric, value) -> {
+log("%s %d, %s, %s: %.2f", phase, run, system, metric, value);
+new SampleLog(out).add(phase, metric, system, run, value);
+};
+record.accept("time, s", (System.nanoTime() - startNanos) / 1e9);
+ProcessUsage usage = ProcessUsage.of(cluster.pids());
+record.accept("broker CPU time, s", usage.cpuSeconds());
+record.accept("RSS per broker, MiB", usage.rssBytes() / 1048576.0 / brokers());
+long pid = cluster.pids().get(0);
+try (Stream<Path> files = Files.list(Path.of("/proc/" + pid + "/fd"))) {
+record.accept("open files of a broker", (double) files.count());
+}
+if (run == 0) {
+new SampleLog(out).note(system + (usesClassArchive(pid) ? " starts with" : " starts without") + " a class archive");
+} else if (mode == Mode.RESTART && run == runs) { // An earlier crash would change the next restart.
+record.accept("idle CPU, % of one core", idleCpuPercent(cluster));
+long crashNanos = System.nanoTime();
+cluster.kill(1);
+writeToAll(producer);
+record.accept("failover, s", (System.nanoTime() - crashNanos) / 1e9);
+}
+}
+}
 
-    private void add(int run, String label, double value) {
-        if (run > 0) {
-            figures.computeIfAbsent(label, unused -> new ArrayList<>()).add(value);
-        }
-    }
+private void writeToAll(KafkaProducer<byte[], byte[]> producer) throws Exception {
+List<Future<?>> writes = new ArrayList<>();
+for (int partition = 0; partition < partitions; partition++) { writes.add(producer.send(new ProducerRecord<>(TOPIC, partition, null, new byte[100]))); }
+for (Future<?> write : writes) { write.get(); }
+}
+
+/** With 10,000 partitions, waits 30 s for the work that follows a start, and then measures for 10 s. */
+private double idleCpuPercent(FailoverCluster cluster) throws InterruptedException {
+long millis = Math.max(500, partitions);
+Thread.sleep(3 * millis);
+double before = ProcessUsage.of(cluster.pids()).cpuSeconds();
+Thread.sleep(millis);
+return 100 * (ProcessUsage.of(cluster.pids()).cpuSeconds() - before) / (millis / 1e3);
+}
 
     private Map<String, Object> clientSettings(FailoverCluster cluster) throws IOException {
         Map<String, Object> settings = cluster.kafkaSettings();

@@ -6,35 +6,15 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 
-/**
- * The machine that the benchmark ran on.
- *
- * @param loadAverage the 1, 5 and 15 minute load averages before the servers were started, which show other activity
- * @param diskMegabytesPerSecond the result of {@link DiskProbe} before the servers were started
- */
-public record Machine(
-        String date,
-        int processors,
-        String memory,
-        String kernel,
-        String java,
-        String loadAverage,
-        long diskMegabytesPerSecond) {
-    /**
-     * Describes this machine.
-     *
-     * @param directory where the servers will keep their data
-     */
-    public static Machine current(Path directory) throws IOException {
-        return new Machine(
-                Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
-                Runtime.getRuntime().availableProcessors(),
-                firstLine("/proc/meminfo").replaceAll("\\s+", " "),
-                firstLine("/proc/sys/kernel/ostype") + " " + firstLine("/proc/sys/kernel/osrelease"),
-                System.getProperty("java.runtime.version"),
-                loadAverageNow(),
-                DiskProbe.megabytesPerSecond(directory));
-    }
+/** The machine on which the benchmarks run. */
+public final class Machine {
+private Machine() {}
+
+public static String description() {
+long kibibytes = Long.parseLong("0" + firstLine("/proc/meminfo").replaceAll("\\D", ""));
+return Runtime.getRuntime().availableProcessors() + " cores (" + System.getProperty("os.arch") + "), "
+ + Math.round(kibibytes / 1048576.0) + " GiB of memory, Linux " + System.getProperty("os.version") + ", Java " + System.getProperty("java.version");
+}
 
     /** Returns the current load average, or an empty string if it is unavailable. */
     public static String loadAverageNow() {

@@ -1,8 +1,7 @@
 package io.millrace.benchmarks.paired;
+import io.millrace.benchmarks.report.SampleLog;
 
 import io.millrace.benchmarks.cluster.BenchMain;
-import io.millrace.benchmarks.cluster.ResultsTable;
-import io.millrace.benchmarks.cluster.Spread;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,6 +32,9 @@ abstract class PairedBench implements Callable<Integer> {
     @Option(names = "--home", paramLabel = "DIR", required = true, hidden = true)
     private Path home;
 
+@Option(names = "--out", required = true, hidden = true)
+private Path out = Path.of("");
+
     private final Deque<AutoCloseable> resources = new ConcurrentLinkedDeque<>();
 
     abstract void measure() throws Exception;
@@ -40,9 +42,9 @@ abstract class PairedBench implements Callable<Integer> {
     @Override
     public final Integer call() throws Exception {
         Runtime.getRuntime().addShutdownHook(new Thread(this::stop));
-        measure();
-        return 0;
-    }
+        measure(); samples().print(); return 0; }
+
+SampleLog samples() { return new SampleLog(out); }
 
     Path newDirectory() throws IOException {
         Path directory = Files.createTempDirectory("millrace-bench-");
@@ -63,10 +65,9 @@ abstract class PairedBench implements Callable<Integer> {
 
     /** Runs pairs in alternating order, and prints a table. A ratio is computed within each pair. */
     void compare(String name, int warmUps, String subject, String baseline, Run run) throws Exception {
-        Map<String, List<Double>> subjects = new TreeMap<>();
-        Map<String, List<Double>> baselines = new TreeMap<>();
+        
         for (int pair = -warmUps; pair < runs; pair++) {
-            for (boolean isBaseline : List.of(pair % 2 == 0, pair % 2 != 0)) {
+            for (boolean isBaseline : List.of(pair % 2 != 0, pair % 2 == 0)) {
                 Map<String, Double> figures = new TreeMap<>(run.measure(isBaseline));
                 BenchMain.log(
                         "%s, %s%s: %s",
@@ -77,29 +78,7 @@ abstract class PairedBench implements Callable<Integer> {
                                 .map(value -> String.format(Locale.ROOT, "%.2f", value))
                                 .toList());
                 if (pair >= 0) {
-                    figures.forEach((figure, value) -> (isBaseline ? baselines : subjects)
-                            .computeIfAbsent(figure, key -> new ArrayList<>())
-                            .add(value));
-                }
-            }
-        }
-        List<List<String>> rows = new ArrayList<>(List.of(List.of(name, subject, baseline, "ratio")));
-        subjects.forEach((figure, values) -> {
-            List<Double> divisors = baselines.getOrDefault(figure, List.of());
-            List<Double> ratios = IntStream.range(0, divisors.size())
-                    .mapToObj(i -> values.get(i) / divisors.get(i))
-                    .toList();
-            rows.add(List.of(figure, format(values), format(divisors), format(ratios)));
-        });
-        System.out.println("\n" + ResultsTable.markdown(rows));
-    }
-
-    private static String format(List<Double> values) {
-        return Spread.of(values)
-                .map(spread ->
-                        String.format(Locale.ROOT, "%,.2f (%,.2f–%,.2f)", spread.median(), spread.min(), spread.max()))
-                .orElse("–");
-    }
+                    for (var figure : figures.entrySet()) { samples().add(name, figure.getKey(), isBaseline ? baseline : subject, pair + 1, figure.getValue()); } } } } }
 
     <T extends AutoCloseable> T closeLater(T resource) {
         resources.push(resource);

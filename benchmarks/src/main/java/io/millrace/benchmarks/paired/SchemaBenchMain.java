@@ -63,9 +63,9 @@ final class SchemaBenchMain extends PairedBench {
         }
         List<byte[]> values = values(id);
         BenchMain.log("a record has %d bytes; the load average is %s", values.get(0).length, Machine.loadAverageNow());
-        compare("validation", 3, "payload", "none", none -> write(cluster, load, none ? "none" : "payload", values));
+        compare("payload", 3, "validated", "plain", none -> write(cluster, load, none ? "none" : "payload", values));
         // Payload validation has warmed up this code too.
-        compare("validation", 0, "id", "none", none -> write(cluster, load, none ? "none" : "id", values));
+        compare("id", 0, "validated", "plain", none -> write(cluster, load, none ? "none" : "id", values));
     }
 
     private Map<String, Double> write(MillraceCluster cluster, LoadClient load, String topic, List<byte[]> values)

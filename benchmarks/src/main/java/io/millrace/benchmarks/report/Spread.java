@@ -1,12 +1,12 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.report;
 
 import java.util.List;
 import java.util.Optional;
 
 /** The median and range of some values. */
-public record Spread(double median, double min, double max, int count) {
+record Spread(double median, double min, double max, int count) {
     /** Returns the summary of the values, or empty if there are none. */
-    public static Optional<Spread> of(List<Double> values) {
+    static Optional<Spread> of(List<Double> values) {
         if (values.isEmpty()) {
             return Optional.empty();
         }
