@@ -10,10 +10,10 @@ suite() {
 }
 
 brief='--seconds 1 --warm-up 1 --first-warm-up 0'
-suite streams 19 '--seconds 5 --warm-up 2 --first-warm-up 30 --megabytes 500' "$brief --megabytes 10" \
+suite streams 22 '--seconds 5 --warm-up 2 --first-warm-up 30 --megabytes 500' "$brief --megabytes 10" \
   --systems millrace,millrace-kafka,millrace-grpc,millrace-secure,kafka,kafka-flushed,nats,nats-flushed \
   --scenarios read-12p,latency,1KiB-12p,1KiB-1p --only={read-12p,latency,1KiB-1p}=millrace,kafka,nats
-suite workloads 16 '--seconds 6 --warm-up 2 --first-warm-up 30' "$brief --megabytes 100" \
+suite workloads 16 '--seconds 5 --warm-up 2 --first-warm-up 30' "$brief --megabytes 100" \
   --systems millrace-kafka,kafka,nats --scenarios transactions,queues,keyed-delivery,keyed-100p,keyed-1000p
 suite failover 6 '--faults crash,freeze' '--faults crash' failover --seconds 20
 suite launch 1 '' '' launch
@@ -22,6 +22,7 @@ suite delayed 6 '--seconds 12' '--seconds 1 --messages 1000' delayed
 suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite events 2 '' '--rounds 1' scenarios events
+suite delay 2 '--seconds 3' '--seconds 1' delay
 
 usage() {
   cat <<TEXT

@@ -148,7 +148,7 @@ events() {
     "$MILLRACE_BOOTSTRAP" "${paces[@]}" | awk -v rounds="$rounds" -v file="$out/samples.tsv" -v OFS='\t' '
     function sample(metric, value) { print (round ? "pace " $1 : "cold"), metric, $2 " events", round, value >file }
     $1 !~ /^[0-9]+$/ { print; next }
-    { round = int(lines++ / 4) }
+    { round = int(lines / 4); lines++ }
     round == 0 || round >= rounds {
       print; sample("events/s", $3); sample("mean, ms", $4); sample("p99, ms", $5); sample("heap, MB", $7)
     }'

@@ -177,7 +177,7 @@ private Map<Scenario, String> only = new EnumMap<>(Scenario.class);
     private volatile boolean stopping;
     private int topics;
 
-    /** The system that is running. All others are paused. */
+    /** The system that is running. All others except NATS are paused. */
     private @Nullable SystemUnderTest activeSystem;
 
     private BenchMain() {}
@@ -255,6 +255,7 @@ problems.forEach(problem -> log("FAILED: %s", problem));
             if (problem.isPresent()) {
                 servers.remove(system.servers);
                 log("skipping %s: %s", system, problem.get());
+new SampleLog(out).note("`" + system + "` was not available");
             } else {
                 started.add(system);
             }
@@ -374,7 +375,7 @@ problems.forEach(problem -> log("FAILED: %s", problem));
                     continue;
                 }
                 int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
-if (servers.get(system.servers) instanceof NatsCluster) {
+if (system.isNats()) {
 total = Math.min(total, WARM_UP_ROUND_SECONDS); // Only its client has a JIT compiler.
 }
                 log("warming up %s: %s, %d s", system, scenario, total);
@@ -430,7 +431,7 @@ private TaskResult run(Task task, SystemUnderTest system) throws Exception {
     }
 
     /**
-     * Pauses all other systems. On two cores, the background work of idle servers doubles another system's p99 latency.
+     * Pauses the other JVMs. On two cores, the background work of idle servers doubles another system's p99 latency.
      * The driver waits until the resumed system is idle.
      */
     private void switchTo(SystemUnderTest system) throws Exception {
@@ -444,7 +445,9 @@ private TaskResult run(Task task, SystemUnderTest system) throws Exception {
         if (stopping) {
             return;
         }
-        List<Long> own = pidsOf(system);
+        List<Long> own = new ArrayList<>(pidsOf(system));
+// NATS would elect new leaders after each pause, and drop requests meanwhile.
+drivers.keySet().stream().filter(SystemUnderTest::isNats).forEach(nats -> own.addAll(pidsOf(nats)));
         ProcessGroup.signal(
                 "STOP", allPids().stream().filter(pid -> !own.contains(pid)).toList());
         ProcessGroup.signal("CONT", own);

@@ -113,7 +113,7 @@ enum Scenario {
             if (this == TRANSACTIONS || work == Workload.KEYED) {
                 return system.usesKafkaClient();
             }
-            return this != REBALANCE || (system != SystemUnderTest.NATS && system != SystemUnderTest.NATS_FLUSHED);
+            return this != REBALANCE || !system.isNats();
         }
 
         /** Returns whether consecutive runs share a topic, because it takes long to create or to fill. */

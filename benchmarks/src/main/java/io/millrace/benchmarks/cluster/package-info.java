@@ -2,7 +2,7 @@
  * Side-by-side benchmarks of several systems. For each system, {@code BenchMain} starts three server processes
  * ({@code ServerCluster}) and one client process ({@code DriverMain}). They all run until the end, so that JIT-compiled
  * code stays warm. The systems then take turns running the same workload ({@code Scenario}), while the others are
- * paused with SIGSTOP.
+ * paused with SIGSTOP. NATS is left idle instead.
  *
  * <p>These measures keep the comparison fair:
  *

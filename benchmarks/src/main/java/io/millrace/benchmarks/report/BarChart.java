@@ -22,14 +22,6 @@ final class BarChart {
             new Series("nats", "NATS", "#8c959f"),
             new Series("nats-flushed", "NATS, fsync", "#c4cad1"));
 
-    private static final String IMAGE = """
-            <svg xmlns="http://www.w3.org/2000/svg" width="910" viewBox="0 0 910 %d"
-             font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#1f2328">
-            <rect width="100%%" height="100%%" fill="white"/>
-            <text x="14" y="24">Medians and ranges, with servers and client on one machine.
-            Millrace fsyncs before it acknowledges. Kafka and NATS do so only where marked.</text>
-            %s</svg>
-            """;
     private static final String TITLE = """
             <g transform="translate(%d %d)"><text font-size="14" font-weight="bold">%s</text>
             <text y="16" fill="#59636e">%s</text>
@@ -68,7 +60,14 @@ final class BarChart {
     }
 
     String svg() {
-        return String.format(Locale.ROOT, IMAGE, height, body);
+        return String.format(Locale.ROOT, """
+            <svg xmlns="http://www.w3.org/2000/svg" width="910" viewBox="0 0 910 %d"
+             font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#1f2328">
+            <rect width="100%%" height="100%%" fill="white"/>
+            <text x="14" y="24">Medians and ranges, with servers and client on one machine.
+            Millrace fsyncs before it acknowledges. Kafka and NATS do so only where marked.</text>
+            %s</svg>
+            """, height, body);
     }
 
     private void append(String element, Object... arguments) {
