@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
-import java.util.Locale;
+
 
 /** The metrics that a measurement reports. */
 enum Metric {

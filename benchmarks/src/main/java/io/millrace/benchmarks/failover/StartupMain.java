@@ -150,7 +150,7 @@ public final class StartupMain implements Callable<Integer> {
         return cluster;
     }
 
-    /** Starts the brokers, and returns the seconds until each partition has acknowledged a record. */
+    /** Starts the brokers, and records the seconds until each partition has acknowledged a record. */
     private void measure(String system, int run, FailoverCluster cluster, boolean isNew) throws Exception {
         Map<String, Object> settings = clientSettings(cluster);
         DeviceUsage.sync();

@@ -63,7 +63,7 @@ SampleLog samples() { return new SampleLog(out); }
         Map<String, Double> measure(boolean baseline) throws Exception;
     }
 
-    /** Runs pairs in alternating order, and prints a table. A ratio is computed within each pair. */
+    /** Runs pairs in alternating order, and records their figures. A ratio is computed within each pair. */
     void compare(String name, int warmUps, String subject, String baseline, Run run) throws Exception {
         
         for (int pair = -warmUps; pair < runs; pair++) {

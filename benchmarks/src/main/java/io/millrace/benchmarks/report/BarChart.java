@@ -27,7 +27,7 @@ final class BarChart {
             <text y="16" fill="#59636e">%s</text>
             """;
     private static final String BAR = """
-            <g transform="translate(112 %d)"><text x="-112">%s</text><rect y="-11" width="%.1f" height="14" fill="%s"/>
+            <g transform="translate(117 %d)"><text x="-117">%s</text><rect y="-11" width="%.1f" height="14" fill="%s"/>
             <path d="M%.1f -4H%.1f" stroke="#1f2328"/><text x="%6$.1f" dx="5">%s</text></g>
             """;
 
