@@ -1,4 +1,6 @@
 package io.millrace.broker.listener.kafka;
+import io.millrace.shaded.kafka.common.message.DescribeUserScramCredentialsRequestData;
+import java.util.List;
 
 import io.millrace.api.metrics.KafkaApiMeters;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
@@ -268,7 +270,10 @@ final class KafkaDispatcher {
         if (body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
             return failedProduce(produce, error);
         }
-        AbstractResponse response = body.getErrorResponse(error);
+        if (body.data() instanceof DescribeUserScramCredentialsRequestData describe && describe.users() == null) {
+describe.setUsers(List.of()); // Kafka's error response fails on a request for all users.
+}
+AbstractResponse response = body.getErrorResponse(error);
         if (response == null) {
             fail(CloseCause.REQUEST_FAILED, "its request with acks=0 failed: " + error.getMessage());
             return null;
