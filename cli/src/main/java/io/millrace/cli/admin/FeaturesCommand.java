@@ -34,6 +34,15 @@ final class FeaturesCommand extends ClientCommand {
         console.print(json ? toJson(features).line() : table(features));
     }
 
+    /**
+     * Returns the highest level that all brokers support. If only some support a higher level than the current one,
+     * returns the next level, so that the command fails and names a broker that is not upgraded.
+     */
+    static int defaultLevel(FeatureDescription features) {
+        boolean canRise = features.brokers().stream().anyMatch(broker -> broker.max() > features.level());
+        return Math.max(features.commonLevelMax(), features.level() + (canRise ? 1 : 0));
+    }
+
     private static String table(FeatureDescription features) {
         Table table = new Table("BROKER", "MIN", "MAX");
         features.brokers().forEach(broker -> table.row(broker.brokerId(), broker.min(), broker.max()));
@@ -66,7 +75,7 @@ final class FeaturesCommand extends ClientCommand {
         @Override
         protected void run(MillraceClient client) {
             int target =
-                    level != null ? level : client.admin().describeFeatures().commonLevelMax();
+                    level != null ? level : defaultLevel(client.admin().describeFeatures());
             boolean changed = client.admin().upgradeFeatures(target);
             console.print("the feature level is " + (changed ? "now " : "already ") + target + "\n");
         }
