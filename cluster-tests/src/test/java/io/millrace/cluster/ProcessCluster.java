@@ -78,7 +78,7 @@ public final class ProcessCluster implements AutoCloseable {
     private static final String FAST_STARTUP_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
     private static final ObjectMapper JSON = new ObjectMapper();
-    static final Path HOME = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")))
+    public static final Path HOME = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")))
             .toAbsolutePath()
             .normalize();
 
@@ -94,6 +94,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final Optional<SecurityDirectory> security;
     private final Map<String, String> environment = new HashMap<>();
     private boolean optimizing;
+    private Path build = HOME;
     private final HttpClient httpClient;
 
     ProcessCluster(Path directory, int size) throws IOException {
@@ -225,7 +226,7 @@ public final class ProcessCluster implements AutoCloseable {
                 + more.apply(id);
     }
 
-    Path configOf(int id) {
+    public Path configOf(int id) {
         return directory.resolve("broker-" + id + ".conf");
     }
 
@@ -365,10 +366,15 @@ public final class ProcessCluster implements AutoCloseable {
         environment.putAll(variables);
     }
 
-    /** Returns a process builder for the {@code bin/millrace} of this build. */
+    /** Selects the built checkout for the processes that start later. The default is {@link #HOME}. */
+    public void useBuild(Path checkout) {
+        build = checkout;
+    }
+
+    /** Returns a process builder for the {@code bin/millrace} of the selected build. */
     ProcessBuilder millrace(String... arguments) {
         List<String> command = new ArrayList<>();
-        command.add(HOME.resolve("bin").resolve("millrace").toString());
+        command.add(build.resolve("bin").resolve("millrace").toString());
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().putAll(environment);

@@ -54,7 +54,6 @@ public final class QueueLoad implements AutoCloseable {
     private static final int CONSUMERS = 2;
     private static final int KEYS = 101;
     private static final int JOBS_PER_BURST = 6;
-    private static final Duration INTERVAL = Duration.ofMillis(400);
 
     private final MillraceClient client;
     private final List<Thread> inputs = new ArrayList<>();
@@ -68,6 +67,7 @@ public final class QueueLoad implements AutoCloseable {
     private volatile long delayedPosition;
     private volatile boolean stopping;
     private volatile boolean closed;
+    private Duration interval = Duration.ofMillis(400);
 
     QueueLoad(List<String> addresses, Optional<Path> caFile) {
         this.client = LoadUser.client(String.join(",", addresses), caFile);
@@ -80,6 +80,11 @@ public final class QueueLoad implements AutoCloseable {
         client.admin().createTopic(DELAYED, 1, replicationFactor);
         client.queueAdmin().alterGroup(NAME, Map.of("ordering", "key", "lease.ms", "3000", "retry.backoff.ms", "50"));
         client.routes().create(NAME, JOBS, ROUTED, "json % 2 == 0");
+    }
+
+    /** Sets the time between bursts of jobs, and between delayed messages. Call this before {@link #start}. */
+    void setInterval(Duration interval) {
+        this.interval = interval;
     }
 
     void start() {
@@ -159,7 +164,7 @@ public final class QueueLoad implements AutoCloseable {
     private void consume() {
         try (QueueConsumer consumer = client.queue(NAME, List.of(JOBS), QueueSettings.DEFAULT)) {
             while (!closed) {
-                List<QueueMessage> messages = consumer.receive(50, INTERVAL);
+                List<QueueMessage> messages = consumer.receive(50, interval);
                 long receivedAt = clock.incrementAndGet();
                 if (!messages.isEmpty() && !stopping) {
                     LockSupport.parkNanos(100_000_000); // the processing time, so that faults find open leases
@@ -199,7 +204,7 @@ public final class QueueLoad implements AutoCloseable {
 
     private void scheduleAndCancel() {
         for (long id = -1; !stopping; id--) {
-            Instant due = Instant.ofEpochMilli(System.currentTimeMillis() + INTERVAL.toMillis() - id * 37 % 150);
+            Instant due = Instant.ofEpochMilli(System.currentTimeMillis() + interval.toMillis() - id * 37 % 150);
             try {
                 var receipt = client.scheduler().schedule(record(DELAYED, due.toEpochMilli(), id), due);
                 pause();
@@ -278,8 +283,8 @@ public final class QueueLoad implements AutoCloseable {
         return Long.parseLong(Objects.requireNonNull(text).toUtf8());
     }
 
-    private static void pause() {
-        LockSupport.parkNanos(INTERVAL.toNanos());
+    private void pause() {
+        LockSupport.parkNanos(interval.toNanos());
     }
 
     @Override

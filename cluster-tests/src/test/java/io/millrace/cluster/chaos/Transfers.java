@@ -1,4 +1,5 @@
 package io.millrace.cluster.chaos;
+import java.time.Duration;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
@@ -57,6 +58,7 @@ final class Transfers implements AutoCloseable {
     private final AtomicLongArray livePositions = new AtomicLongArray(PARTITIONS);
     private volatile boolean stopping;
     private volatile boolean closed;
+    private long burstIntervalNanos = INTERVAL_NANOS;
 
     Transfers(Path directory, List<String> addresses, Optional<Path> caFile, long seed, boolean withKafka) {
         String bootstrap = String.join(",", addresses);
@@ -83,6 +85,11 @@ final class Transfers implements AutoCloseable {
         if (kafka.isPresent()) {
             kafka.get().start(replicationFactor);
         }
+    }
+
+    /** Sets the time between bursts of requests. Call this before {@link #startInput}. */
+    void setInterval(Duration interval) {
+        burstIntervalNanos = interval.toNanos();
     }
 
     /** Starts the input, and waits until transactions are running. */
@@ -164,7 +171,7 @@ final class Transfers implements AutoCloseable {
                 int to = (from + random.nextInt(1, PARTITIONS)) % PARTITIONS;
                 send(producer, REQUESTS, from, new Transfer(id, from, to, random.nextInt(1, 1_000)).text());
                 if (id % REQUESTS_PER_BURST == 0) {
-                    LockSupport.parkNanos(INTERVAL_NANOS);
+                    LockSupport.parkNanos(burstIntervalNanos);
                 }
             }
         }
