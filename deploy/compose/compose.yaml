@@ -1,4 +1,4 @@
-# Three secure brokers for clients on the same host. In the root of a checkout:
+# Three secure brokers in three racks, with tiered storage. In the root of a checkout:
 #
 #   mvn -B -DskipTests package
 #   docker build -f deploy/docker/Dockerfile -t millrace:2.0.0 .
@@ -7,6 +7,7 @@
 #   docker compose -f deploy/compose/compose.yaml up -d
 #   bin/millrace context use compose && bin/millrace cluster status
 #
+# Programs on the host connect to localhost:9092. Containers in the network millrace_default connect to broker-1:9092.
 # The console and the schema registry are at https://localhost:9192.
 name: millrace
 
@@ -25,8 +26,11 @@ x-environment: &environment
   MILLRACE_CLUSTER_METADATA_VOTERS: 1,2,3
   MILLRACE_CLUSTER_BIND_HOST: 0.0.0.0
   MILLRACE_CLIENT_HOST: 0.0.0.0
-  MILLRACE_CLIENT_ADVERTISED_HOST: localhost
+  MILLRACE_LISTENERS_EXTERNAL_PORT: 19092
+  MILLRACE_LISTENERS_EXTERNAL_ADVERTISED_HOST: localhost
   MILLRACE_HTTP_HOST: 0.0.0.0
+  # A volume that all brokers share. For S3, use s3://BUCKET/PREFIX, and add the AWS_ variables with the credentials.
+  MILLRACE_REMOTE_STORAGE_URL: file:///tiered
 
 services:
   broker-1:
@@ -34,33 +38,40 @@ services:
     environment:
       <<: *environment
       MILLRACE_BROKER_ID: 1
+      MILLRACE_RACK: rack-1
       MILLRACE_CLUSTER_HOST: broker-1
+      MILLRACE_CLIENT_ADVERTISED_HOST: broker-1
       MILLRACE_HTTP_ADVERTISED_HOST: broker-1
-      MILLRACE_CLIENT_ADVERTISED_PORT: 9092
-    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9192:9192"]
-    volumes: ["data-1:/data", "./secrets/broker-1:/security:ro"]
+      MILLRACE_LISTENERS_EXTERNAL_ADVERTISED_PORT: 9092
+    ports: ["127.0.0.1:9092:19092", "127.0.0.1:9192:9192"]
+    volumes: ["data-1:/data", "tiered:/tiered", "./secrets/broker-1:/security:ro"]
   broker-2:
     <<: *broker
     environment:
       <<: *environment
       MILLRACE_BROKER_ID: 2
+      MILLRACE_RACK: rack-2
       MILLRACE_CLUSTER_HOST: broker-2
+      MILLRACE_CLIENT_ADVERTISED_HOST: broker-2
       MILLRACE_HTTP_ADVERTISED_HOST: broker-2
-      MILLRACE_CLIENT_ADVERTISED_PORT: 9093
-    ports: ["127.0.0.1:9093:9092", "127.0.0.1:9193:9192"]
-    volumes: ["data-2:/data", "./secrets/broker-2:/security:ro"]
+      MILLRACE_LISTENERS_EXTERNAL_ADVERTISED_PORT: 9093
+    ports: ["127.0.0.1:9093:19092", "127.0.0.1:9193:9192"]
+    volumes: ["data-2:/data", "tiered:/tiered", "./secrets/broker-2:/security:ro"]
   broker-3:
     <<: *broker
     environment:
       <<: *environment
       MILLRACE_BROKER_ID: 3
+      MILLRACE_RACK: rack-3
       MILLRACE_CLUSTER_HOST: broker-3
+      MILLRACE_CLIENT_ADVERTISED_HOST: broker-3
       MILLRACE_HTTP_ADVERTISED_HOST: broker-3
-      MILLRACE_CLIENT_ADVERTISED_PORT: 9094
-    ports: ["127.0.0.1:9094:9092", "127.0.0.1:9194:9192"]
-    volumes: ["data-3:/data", "./secrets/broker-3:/security:ro"]
+      MILLRACE_LISTENERS_EXTERNAL_ADVERTISED_PORT: 9094
+    ports: ["127.0.0.1:9094:19092", "127.0.0.1:9194:9192"]
+    volumes: ["data-3:/data", "tiered:/tiered", "./secrets/broker-3:/security:ro"]
 
 volumes:
   data-1:
   data-2:
   data-3:
+  tiered:

@@ -17,6 +17,32 @@ security:
   # An existing secret with ca.pem, security.conf, cert-ID.pem and key-ID.pem. Default: RELEASE-security.
   secretName: ""
 
+# A second listener, for clients outside Kubernetes, with one service for each broker. It needs security.
+external:
+  enabled: false
+  type: LoadBalancer # or NodePort
+  # The name under which clients reach a broker's service, such as "broker-{id}.example.com". The broker's certificate
+  # must include it. {id} is the broker id, here and in the annotations.
+  host: ""
+  # The port of broker 1. Each further broker has the next port.
+  firstPort: 30092
+  annotations: {}
+
+rack:
+  # Brokers are spread over the values of this node label. A broker's rack is its pod's label of the same name.
+  # Kubernetes 1.35 and later copy the zone label from the node to the pod. Empty turns both off.
+  label: topology.kubernetes.io/zone
+  # Racks by broker id, such as {1: eu-west-1a, 2: eu-west-1b}. They override the label, and do not affect scheduling.
+  byBroker: {}
+
+tiering:
+  # The object store, such as "s3://bucket/prefix?region=eu-west-1". Empty turns tiered storage off.
+  url: ""
+  # An existing secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For an IAM role, use serviceAccountName.
+  secretName: ""
+
+serviceAccountName: default
+
 # Further broker settings in HOCON, such as "millrace.retention-time = 7 days".
 config: ""
 javaOptions: -Xmx1g
@@ -37,6 +63,7 @@ podAnnotations: {}
 
 networkPolicy:
   enabled: true
-  # The NetworkPolicy peers that may reach the client port and the HTTP port. An empty list admits only brokers.
+  # The NetworkPolicy peers that may reach the client, HTTP and external ports. An empty list admits only brokers.
   clients: [{podSelector: {}}]
   http: [{podSelector: {}}]
+  external: [{ipBlock: {cidr: 0.0.0.0/0}}]

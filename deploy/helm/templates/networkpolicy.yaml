@@ -17,6 +17,10 @@ spec:
     - ports: [{port: 9092}]
       from: {{ toJson . }}
     {{- end }}
+    {{- with and .Values.external.enabled .Values.networkPolicy.external }}
+    - ports: [{port: 19092}]
+      from: {{ toJson . }}
+    {{- end }}
     {{- with .Values.networkPolicy.http }}
     - ports: [{port: 9192}]
       from: {{ toJson . }}

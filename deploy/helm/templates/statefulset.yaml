@@ -22,6 +22,7 @@ spec:
       # Service links would add variables such as MILLRACE_CLIENTS_PORT to the container, and a broker refuses to start
       # with unknown MILLRACE_ variables.
       enableServiceLinks: false
+      serviceAccountName: {{ .Values.serviceAccountName }}
       automountServiceAccountToken: false
       # Must exceed millrace.shutdown-timeout.
       terminationGracePeriodSeconds: 60
@@ -42,6 +43,14 @@ spec:
                 matchLabels: {{ include "millrace.labels" $ }}
               topologyKey: {{ . }}
       {{- end }}
+      {{- with .Values.rack.label }}
+      topologySpreadConstraints:
+        - topologyKey: {{ . }}
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{ include "millrace.labels" $ }}
+      {{- end }}
       containers:
         - name: broker
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
@@ -50,6 +59,12 @@ spec:
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: MILLRACE_JAVA_OPTS, value: {{ quote .Values.javaOptions }}}
+            {{- with .Values.rack.label }}
+            - {name: MILLRACE_RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
+            {{- end }}
+          {{- with .Values.tiering.secretName }}
+          envFrom: [{secretRef: {name: {{ quote . }}}}]
+          {{- end }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -59,6 +74,9 @@ spec:
             - {name: http, containerPort: 9192}
             - {name: cluster, containerPort: 2551}
             - {name: replication, containerPort: 2651}
+            {{- if .Values.external.enabled }}
+            - {name: external, containerPort: 19092}
+            {{- end }}
           # Log recovery can take a long time. During recovery the broker is alive but not ready.
           startupProbe:
             httpGet: {path: /alive, port: http, scheme: {{ $scheme }}}
