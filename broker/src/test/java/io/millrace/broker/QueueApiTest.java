@@ -116,6 +116,24 @@ class QueueApiTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void oldestAgeIsThatOfTheFirstUnfinishedMessage() throws Exception {
+        long hour = 3_600_000;
+        Record[] batch = LongStream.of(5, 3, 1)
+                .map(hours -> System.currentTimeMillis() - hours * hour)
+                .mapToObj(time -> value("x").toBuilder().setTimestampMillis(time).build())
+                .toArray(Record[]::new);
+        messages.produce(records(topic, 0, batch));
+        var request = DescribeShareGroupRequest.newBuilder().setGroup(topic).setIncludeOldestAge(true).build();
+        Worker worker = new Worker(topic, "");
+        worker.receive(3);
+
+        worker.settle(Action.ACKNOWLEDGE, 0L);
+        assertThat(queues.describeShareGroup(request).getOldestAgeMillis()).isBetween(3 * hour, 4 * hour);
+        worker.settle(Action.ACKNOWLEDGE, 1L, 2L);
+        assertThat(queues.describeShareGroup(request).hasOldestAgeMillis()).isFalse();
+    }
+
+    @Test
     void leasesSurviveABrokenStream() throws Exception {
         produce("a");
         Worker broken = new Worker(topic, "m");

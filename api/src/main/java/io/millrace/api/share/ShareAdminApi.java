@@ -1,4 +1,7 @@
 package io.millrace.api.share;
+import io.millrace.partition.dispatch.Tenant;
+import java.util.LinkedHashMap;
+import io.millrace.protocol.PartitionKey;
 
 import static io.millrace.api.group.GroupRequestValidator.checkName;
 import static io.millrace.coordinator.share.state.ShareMessages.command;
@@ -35,6 +38,9 @@ import java.util.function.Predicate;
 /** The administration of share groups. {@code queues.proto} documents the operations and errors. Thread-safe. */
 public final class ShareAdminApi {
 
+    /** Enough to read past transaction markers. */
+    private static final int OLDEST_READ_BYTES = 4096;
+
     private final ShareBackend backend;
     private final AccessControl access;
     private final ShareCoordinatorClient coordinators;
@@ -67,7 +73,9 @@ public final class ShareAdminApi {
         backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
         return coordinators
                 .describe(request.getGroup(), backend.deadline(caller))
-                .thenComposeAsync(group -> describe(request.getGroup(), group, caller), backend.executor());
+                .thenComposeAsync(
+                        group -> describe(request.getGroup(), group, request.getIncludeOldestAge(), caller),
+                        Tenant.current().on(backend.executor()));
     }
 
     public CompletionStage<AlterShareGroupResponse> alterShareGroup(
@@ -101,6 +109,11 @@ public final class ShareAdminApi {
     }
 
     CompletionStage<ShareGroupDescription> describe(String name, ShareReply.Described group, RequestContext caller) {
+        return describe(name, group, /* withAge= */ false, caller);
+    }
+
+    private CompletionStage<ShareGroupDescription> describe(
+            String name, ShareReply.Described group, boolean withAge, RequestContext caller) {
         ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
                 .setGroup(name)
                 .putAllSettings(new TreeMap<>(group.getSettingsMap()))
@@ -112,18 +125,36 @@ public final class ShareAdminApi {
                     .toList();
             description.addMembers(member.getMember().toBuilder().addAllTopics(topics));
         }
-        List<CompletableFuture<ShareGroupPartition>> partitions = new ArrayList<>();
+        Map<ShareReply.PartitionProgress, CompletableFuture<ShareGroupPartition>> partitions = new LinkedHashMap<>();
         boolean readCommitted = ShareSettings.of(group.getSettingsMap()).readCommitted();
         for (ShareReply.PartitionProgress progress : group.getPartitionsList()) {
             visibleName(progress.getPartition().getTopicId(), caller)
-                    .ifPresent(topic -> partitions.add(
-                            withBacklog(topic, progress, readCommitted).toCompletableFuture()));
+                    .ifPresent(topic -> partitions.put(
+                            progress, withBacklog(topic, progress, readCommitted).toCompletableFuture()));
         }
-        return CompletableFuture.allOf(partitions.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> description
-                        .addAllPartitions(
-                                partitions.stream().map(CompletableFuture::join).toList())
-                        .build());
+        return CompletableFuture.allOf(partitions.values().toArray(CompletableFuture<?>[]::new))
+                .thenComposeAsync(
+                        done -> {
+                            List<OldestMessage.Candidate> candidates = new ArrayList<>();
+                            partitions.forEach((progress, partition) -> {
+                                description.addPartitions(partition.join());
+                                if (withAge && partition.join().getBacklog() > 0) {
+                                    candidates.add(candidate(progress, partition.join(), readCommitted));
+                                }
+                            });
+                            return OldestMessage.addAge(description, candidates, System.currentTimeMillis());
+                        },
+                        Tenant.current().on(backend.executor()));
+    }
+
+    private OldestMessage.Candidate candidate(
+            ShareReply.PartitionProgress progress, ShareGroupPartition partition, boolean readCommitted) {
+        PartitionKey key = CommonMessages.decode(progress.getPartition());
+        long start = partition.getStartOffset();
+        long unread = partition.getBacklog() - progress.getSummary().getBacklog();
+        return new OldestMessage.Candidate(progress.getScannedOffset() - start + unread, () -> backend.reader()
+                .withIsolation(readCommitted)
+                .read(key, start, 1, OLDEST_READ_BYTES, 0, OldestMessage::timestampOf));
     }
 
     /** If the partition is unavailable, the backlog counts only the messages that the coordinator has read. */

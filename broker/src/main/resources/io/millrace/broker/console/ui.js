@@ -84,21 +84,22 @@ export const loaded = ({ data, error }, render) => html`
 /**
  * A table with sorting, pages and an optional search field. A column is [title, value(row), render(value, row)], where
  * the value is used to sort and search. A column without a title holds buttons, and the table then needs id(row), so
- * that an open dialog stays with its row.
+ * that an open dialog stays with its row. onShown gets the rows of the current page.
  */
-export function Table({ rows, columns, id, empty, search, tools }) {
+export function Table({ rows, columns, id, empty, search, tools, onShown }) {
   const [text, setText] = useState('');
   const [order, setOrder] = useState();
   const [requestedPage, setPage] = useState(0);
   const matches = row =>
-    columns.some(([title, value]) => title && `${value(row)}`.toLowerCase().includes(text.toLowerCase()));
+    columns.some(([title, value]) => title && `${value(row) ?? ''}`.toLowerCase().includes(text.toLowerCase()));
   const found = text ? rows.filter(matches) : [...rows];
   if (order) {
     const value = columns[order.index][1];
-    found.sort((a, b) => order.sign * COLLATOR.compare(value(a), value(b)));
+    found.sort((a, b) => order.sign * COLLATOR.compare(value(a) ?? '', value(b) ?? ''));
   }
   const pages = Math.ceil(found.length / PAGE_ROWS), page = Math.max(0, Math.min(requestedPage, pages - 1));
   const shown = found.slice(page * PAGE_ROWS, (page + 1) * PAGE_ROWS);
+  onShown?.(shown);
   const classes = columns.map(([title, value]) =>
     !title ? 'buttons' : shown.some(row => typeof value(row) === 'number') ? 'number' : null);
   const signOf = index => order?.index === index ? order.sign : 0;

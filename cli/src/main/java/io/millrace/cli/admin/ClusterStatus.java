@@ -232,7 +232,7 @@ final class ClusterStatus {
     }
 
     /** Formats an age. Clock skew between the broker and this host can make it negative, which is shown as 0. */
-    private static String age(Duration age) {
+    static String age(Duration age) {
         long seconds = Math.max(0, age.toSeconds());
         return seconds < 120 ? seconds + " s" : seconds < 7_200 ? seconds / 60 + " min" : seconds / 3_600 + " h";
     }

@@ -1,4 +1,7 @@
 package io.millrace.cli.admin;
+import java.util.Optional;
+import io.millrace.client.queue.ShareGroupTotals;
+import io.millrace.client.common.MillraceException;
 
 import io.millrace.cli.records.QueueConsumeCommand;
 import io.millrace.cli.support.ClientCommand;
@@ -50,14 +53,39 @@ public final class QueueCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            List<ShareGroupListing> groups = client.queueAdmin().listGroups();
-            Table table = new Table("GROUP", "MEMBERS", "PAUSED");
-            groups.forEach(group -> table.row(Text.printable(group.name()), group.members(), group.paused()));
-            console.print(json ? toJson(groups).line() : table.toString());
+            Table table = new Table("GROUP", "MEMBERS", "PAUSED", "BACKLOG", "OLDEST", "DEAD-LETTERED");
+            List<JsonObject> objects = new ArrayList<>();
+            for (ShareGroupListing group : client.queueAdmin().listGroups()) {
+                Optional<ShareGroupTotals> totals = totalsOf(client, group.name());
+                table.row(
+                        Text.printable(group.name()),
+                        group.members(),
+                        group.paused(),
+                        totals.<Object>map(ShareGroupTotals::backlog).orElse("?"),
+                        totals.map(ListAll::oldest).orElse("?"),
+                        totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"));
+                objects.add(JsonObject.of(group)
+                        .rename("name", "group")
+                        .with("totals", totals.map(it -> JsonObject.of(it).rename("oldestAge", "oldestAgeMillis"))));
+            }
+            console.print(json ? JsonObject.of("groups", objects).line() : table.toString());
         }
 
-        private static JsonObject toJson(List<ShareGroupListing> groups) {
-            return JsonObject.of("groups", groups, group -> JsonObject.of(group).rename("name", "group"));
+        /** A group that is damaged or was just deleted must not hide the others. */
+        private static Optional<ShareGroupTotals> totalsOf(MillraceClient client, String group) {
+            try {
+                return Optional.of(client.queueAdmin().groupTotals(group));
+            } catch (MillraceException e) {
+                if (e.errorCode() != ErrorCode.UNKNOWN_GROUP && e.errorCode() != ErrorCode.COORDINATOR_UNAVAILABLE) {
+                    throw e;
+                }
+                return Optional.empty();
+            }
+        }
+
+        private static String oldest(ShareGroupTotals totals) {
+            Optional<String> age = totals.oldestAge().map(ClusterStatus::age);
+            return totals.oldestAgeIsLowerBound() ? age.map(">="::concat).orElse("?") : age.orElse("-");
         }
     }
 

@@ -29,6 +29,15 @@ public interface QueueAdmin {
     ShareGroupDescription describeGroup(String group);
 
     /**
+     * Measures how far a share group is behind.
+     *
+     * @param group the group's name
+     * @return its backlog, the age of its oldest message and its number of dead letters
+     * @throws MillraceException UNKNOWN_GROUP
+     */
+    ShareGroupTotals groupTotals(String group);
+
+    /**
      * Changes settings of a share group; see {@link #alterGroup(String, Map, Collection)}.
      *
      * @param group the group's name

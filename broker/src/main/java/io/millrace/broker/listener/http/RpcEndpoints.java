@@ -76,7 +76,9 @@ final class RpcEndpoints {
                 rpc(GroupServiceGrpc.getResetOffsetsMethod(), apis.groups()::resetOffsets),
                 rpc(MessageServiceGrpc.getListOffsetsMethod(), apis.fetch()::listOffsets),
                 rpc(QueueServiceGrpc.getListShareGroupsMethod(), queues.admin()::listShareGroups),
-                rpc(QueueServiceGrpc.getDescribeShareGroupMethod(), queues.admin()::describeShareGroup),
+                rpc(QueueServiceGrpc.getDescribeShareGroupMethod(), (request, caller) -> queues.admin()
+                        .describeShareGroup(
+                                request.toBuilder().setIncludeOldestAge(true).build(), caller)),
                 rpc(QueueServiceGrpc.getAlterShareGroupMethod(), queues.admin()::alterShareGroup),
                 rpc(QueueServiceGrpc.getDeleteShareGroupMethod(), queues.admin()::deleteShareGroup),
                 rpc(QueueServiceGrpc.getResetShareGroupMethod(), queues.offsets()::resetShareGroup),

@@ -1,6 +1,6 @@
-import { useState } from '../lib/hooks.js';
+import { useRef, useState } from '../lib/hooks.js';
 import { change, get, query, useLoad } from '../api.js';
-import { count, sentence, sum, time } from '../format.js';
+import { count, duration, sentence, sum, time } from '../format.js';
 import { excerpt, RecordView } from '../record.js';
 import {
   Action, badge, Card, CloseButton, Dialog, Empty, Facts, go, html, link, loaded, Page, partitionLink, Settings, Table,
@@ -8,20 +8,55 @@ import {
 } from '../ui.js';
 import { ResetOffsets } from './groups.js';
 
+const MEASURED_MAX = 20;
+const MEASURE_MILLIS = 1000;
+
 const stateOf = group => group.paused ? 'PAUSED' : 'ACTIVE';
+const oldestAge = ({ oldestAgeMillis: millis, oldestAgeIsLowerBound }) =>
+  !oldestAgeIsLowerBound ? duration(millis) : millis == null ? '?' : `≥ ${duration(millis)}`;
 
 export const Queues = ({ path: [group, tab = 'progress'] }) =>
   group ? html`<${Queue} group=${group} tab=${tab} />` : html`<${QueueList} />`;
 
+/** Updates the totals of a limited number of groups, one at a time. The least recently measured ones go first. */
+async function measure(groups) {
+  const deadline = performance.now() + MEASURE_MILLIS;
+  for (const one of groups.toSorted((a, b) => a.measuredAt - b.measuredAt).slice(0, MEASURED_MAX)) {
+    one.totals = await get('share-groups', one.group).then(({ partitions, oldestAgeMillis, oldestAgeIsLowerBound }) => {
+      const total = field => sum(partitions, partition => partition[field]);
+      return { backlog: total('backlog'), deadLettered: total('deadLettered'), oldestAgeMillis, oldestAgeIsLowerBound };
+    }, () => null);
+    one.measuredAt = performance.now();
+    if (one.measuredAt > deadline) return;
+  }
+}
+
+/** The visible rows have their own budget. The others are measured too, so that they can be sorted. */
+async function loadQueues(previous = [], shown) {
+  const known = new Map(previous.map(one => [one.group, one]));
+  const groups = (await get('share-groups')).groups.map(one => ({ measuredAt: 0, ...known.get(one.group), ...one }));
+  await measure(groups.filter(one => shown.has(one.group)));
+  await measure(groups.filter(one => !shown.has(one.group)));
+  return groups;
+}
+
+const totalColumn = (title, field, format = totals => count(totals[field])) =>
+  [title, one => one.totals?.[field], (_, one) => one.totals ? format(one.totals) : one.measuredAt ? '?' : '…'];
+
 function QueueList() {
-  const list = useLoad(() => get('share-groups'));
+  const shown = useRef(new Set());
+  const list = useLoad(previous => loadQueues(previous, shown.current));
   return html`
-    <${Page} title="Queues"><${Card}>${loaded(list, ({ groups }) => html`
+    <${Page} title="Queues"><${Card}>${loaded(list, groups => html`
       <${Table} rows=${groups} search="Search share groups" columns=${[
         ['Share group', one => one.group, name => link('queues', name)],
         ['State', stateOf, badge],
         ['Members', one => one.members],
+        totalColumn('Backlog', 'backlog'),
+        totalColumn('Oldest message', 'oldestAgeMillis', oldestAge),
+        totalColumn('Dead-lettered', 'deadLettered'),
       ]}
+        onShown=${rows => { shown.current = new Set(rows.map(one => one.group)); }}
         empty="There are no share groups that you can see. Start one with: millrace queue consume TOPIC --group NAME"
       />`)}
     <//><//>`;
@@ -44,8 +79,8 @@ function Queue({ group, tab }) {
         const topics = [...new Set(data.partitions.map(one => one.topic))];
         return html`
           <${Facts} of=${{
-            'State': badge(stateOf(data)), 'Backlog': total('backlog'), 'In flight': total('leased'),
-            'Retrying': total('delayed'), 'Dead-lettered': total('deadLettered'),
+            'State': badge(stateOf(data)), 'Backlog': total('backlog'), 'Oldest message': oldestAge(data),
+            'In flight': total('leased'), 'Retrying': total('delayed'), 'Dead-lettered': total('deadLettered'),
           }} />
           <${Tabs} base=${['queues', group]}
             names=${['progress', 'in-flight', 'dead-letters', 'settings']} current=${tab} />

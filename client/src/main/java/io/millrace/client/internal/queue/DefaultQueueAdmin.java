@@ -1,4 +1,8 @@
 package io.millrace.client.internal.queue;
+import java.util.Optional;
+import io.millrace.client.queue.ShareGroupTotals;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import java.time.Duration;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.OffsetReset;
@@ -48,6 +52,19 @@ public final class DefaultQueueAdmin implements QueueAdmin {
     public ShareGroupDescription describeGroup(String group) {
         var request = DescribeShareGroupRequest.newBuilder().setGroup(group);
         return QueueResponses.description(read(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build()));
+    }
+
+    @Override
+    public ShareGroupTotals groupTotals(String group) {
+        var request = DescribeShareGroupRequest.newBuilder().setGroup(group).setIncludeOldestAge(true);
+        var response = read(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build());
+        List<ShareGroupPartition> partitions = response.getPartitionsList();
+        return new ShareGroupTotals(
+                partitions.stream().mapToLong(ShareGroupPartition::getBacklog).sum(),
+                Optional.of(Duration.ofMillis(response.getOldestAgeMillis()))
+                        .filter(it -> response.hasOldestAgeMillis()),
+                response.getOldestAgeIsLowerBound(),
+                partitions.stream().mapToLong(ShareGroupPartition::getDeadLettered).sum());
     }
 
     @Override
