@@ -64,6 +64,9 @@ const dialog = () => page.getByRole('dialog');
 const gone = locator => locator.first().waitFor({ state: 'detached' });
 const column = index => page.locator(`tbody td:nth-child(${index})`).allTextContents();
 
+const history = of => of.evaluate(() => import('./console/api.js').then(api => api.get('history')))
+  .then(response => response.samples);
+
 async function fill(fields, within = page) {
   for (const [label, value] of Object.entries(fields)) {
     const control = within.getByLabel(label, { exact: true });
@@ -147,6 +150,9 @@ test('a topic can be created, configured and found with the keyboard', async () 
 test('markup in a key, value and header is shown as text', async () => {
   const Value = `{"id":9007199254740993,"note":"${PAYLOAD}"}`;
   await perform('Produce', { Key: PAYLOAD, Value, Headers: `${GROUP}=${PAYLOAD}`, Partition: '0' });
+  // A later test expects this lag in the history.
+  grpc('GroupService/CommitOffsets', { group: 'lagging', offsets: [{ topic: 'quickstart', offset: 0 }] });
+  grpc('MessageService/Produce', { topic: 'quickstart', partition: 0, records: { records: [{ value: base64('x') }] } });
   await click('View', row(PAYLOAD));
   await see(PAYLOAD, region('Key'));
   await see(`"id": 9007199254740993, "note": "${PAYLOAD}"`, region('Value'));
@@ -190,9 +196,32 @@ test('a queue shows its leases and redrives its dead letters', async context => 
   await see('Retrying', page.getByRole('table'));
 });
 
+test('the list of queues shows the backlog, its age and the dead letters', async () => {
+  await follow('Queues');
+  await see(/^[\d.]+ (s|min)$/, row(QUEUE));
+  const [backlog, , deadLettered] = (await row(QUEUE).getByRole('cell').allTextContents()).slice(3);
+  assert.deepEqual([backlog, deadLettered], ['1', '2']);
+  await follow(QUEUE);
+  await see('Start offset');
+});
+
+test('a long list of queues is measured in parts', async context => {
+  context.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
+  const groups = Array.from({ length: 2000 }, (_, i) => ({ group: `q${i}`, members: 0 }));
+  const json = { partitions: [{ backlog: 7 }], oldestAgeMillis: 60_000, oldestAgeIsLowerBound: true };
+  let requests = 0;
+  await page.route('**/share-groups', route => route.fulfill({ json: { groups } }));
+  await page.route('**/share-groups/q*', route => route.fulfill({ json, status: ++requests === 1 ? 503 : 200 }));
+  await follow('Queues');
+  await see('?', row('q0'));
+  await page.getByRole('searchbox').fill('q1999');
+  await see('≥ 1 min', row('q1999'));
+  assert.ok(requests < 200, `${requests} requests`);
+});
+
 test('a filter with line breaks stays one setting', async () => {
   grpc('QueueService/AlterShareGroup', { group: QUEUE, settings: { filter: 'true\n|| false' } });
-  await follow('Settings');
+  await open(`queues/${encodeURIComponent(QUEUE)}/settings`);
   await see('true || false');
   await click('Edit settings');
   assert.match(await dialog().getByLabel('Settings', { exact: true }).inputValue(), /^filter=true \|\| false$/m);
@@ -360,6 +389,14 @@ test('a user has only the rights of its ACLs, and loses its session with its acc
   await see(`Subject ${SUBJECT}`, region('ACLs'));
   await other.reload();
   await see('"note":"longlong', other);
+  const acl = { principal: `User:${USER}`, operation: 'DESCRIBE', resourceType: 'CLUSTER' };
+  grpc('SecurityService/CreateAcls', { acls: [acl] });
+  const hasLag = samples => samples.some(sample => sample.lag > 0);
+  for (let attempt = 0; !hasLag(await history(page)); attempt++) {
+    assert.ok(attempt < 180, 'the history has no lag');
+    await page.waitForTimeout(500);
+  }
+  assert.equal(hasLag(await history(other)), false);
   await perform('Delete', {}, row(USER).first());
   await see('Log in', other);
   await other.close();
@@ -377,11 +414,30 @@ test('operations show their plan first', async () => {
   await see('Reassignment refused'); // three replicas need three brokers
 });
 
-test('the overview draws the traffic, and the theme is remembered', async () => {
+test('the overview opens with the earlier traffic', async () => {
   await page.getByRole('link', { name: 'Overview' }).click();
   await see('3 of 3');
-  await repeatUntil(see(/^[1-9]/, region('Records per second').getByRole('row').filter({ hasText: 'Produced' })),
-    async () => produce(2, Array(100).fill('x')));
+  await see('Recorded since');
+  const hasTraffic = ({ rates, missingBrokers }) => rates.produceRecords > 0 && rates.p99Millis > 0 && !missingBrokers;
+  assert.ok((await history(page)).some(hasTraffic));
+});
+
+test('a chart shows an hour with its gaps and missing brokers', async context => {
+  context.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
+  const samples = Array.from({ length: 360 }, (_, i) =>
+    ({ timeMillis: 1e12 + i * 10_000, missingBrokers: i > 300 ? 1 : 0, rates: {}, lag: i < 100 ? 11 : 22 }));
+  const json = { nowMillis: 1e12 + 3_600_000, intervalMillis: 10_000, samples: samples.toSpliced(100, 100) };
+  await page.route('**/api/v1/history', route => route.fulfill({ json }));
+  await page.reload();
+  await see('Shaded periods');
+  const chart = region('Consumer group lag'), area = chart.locator('.u-over');
+  for (const [share, value] of [[0.1, '11'], [0.35, '–'], [0.7, '22']]) {
+    await area.hover({ position: { x: share * (await area.boundingBox()).width, y: 20 } });
+    await see(new RegExp(`^${value}$`), chart);
+  }
+});
+
+test('the theme is remembered', async () => {
   await click('Theme');
   await page.reload();
   assert.equal(await page.evaluate(() => getComputedStyle(document.body).colorScheme), 'dark');

@@ -92,7 +92,10 @@ final class ApiWiring {
                 node.liveness::isAlive,
                 node::isSuspected,
                 health,
-                new StatusExchange(context, health, resources.metrics.requests(), lags),
+                new StatusExchange(context, health, resources.metrics.requests(), lags, () -> node.metadata
+                        .current()
+                        .brokers()
+                        .size()),
                 node.diskReport,
                 node.tiering,
                 responseMemory,

@@ -21,5 +21,5 @@ public record HealthStatistics(
         int offlinePartitions,
         long lagEntriesMax,
         long uncommittedEntriesMax) {
-    static final HealthStatistics NONE = new HealthStatistics(0, 0, 0, 0, 0, 0, 0);
+    public static final HealthStatistics NONE = new HealthStatistics(0, 0, 0, 0, 0, 0, 0);
 }

@@ -1,4 +1,5 @@
 package io.millrace.api.inspection;
+import io.millrace.api.metrics.TrafficHistory;
 
 import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.api.group.GroupApi;
@@ -131,8 +132,7 @@ public final class InspectionApi {
     public CompletionStage<Views.ClusterStatus> status(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         Predicate<String> visible = access.visibleTopics(context);
-        Predicate<StatusExchange.GroupLag> visibleLag = lag ->
-                visible.test(lag.topic()) && access.allows(context, Operation.DESCRIBE, Resource.group(lag.group()));
+        Predicate<StatusExchange.GroupLag> visibleLag = visibleLags(context);
         return sources.statuses()
                 .collect()
                 .thenApply(all -> new Views.ClusterStatus(all.stream()
@@ -141,6 +141,22 @@ public final class InspectionApi {
                                 status.traffic(),
                                 status.lags().stream().filter(visibleLag).toList()))
                         .toList()));
+    }
+
+    /** Returns the last hour of traffic, with the lag of the topics and groups that the caller may see. */
+    public Views.History history(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        TrafficHistory history = sources.statuses().history();
+        List<TrafficHistory.Sample> samples = access.authorizer().isSuperUser(context.principal())
+                ? history.samples()
+                : history.samples(visibleLags(context));
+        return new Views.History(System.currentTimeMillis(), TrafficHistory.INTERVAL_MILLIS, samples);
+    }
+
+    private Predicate<StatusExchange.GroupLag> visibleLags(RequestContext context) {
+        Predicate<String> visible = access.visibleTopics(context);
+        return lag ->
+                visible.test(lag.topic()) && access.allows(context, Operation.DESCRIBE, Resource.group(lag.group()));
     }
 
     public Configuration configuration(RequestContext context) {

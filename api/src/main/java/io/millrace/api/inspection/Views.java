@@ -1,4 +1,5 @@
 package io.millrace.api.inspection;
+import io.millrace.api.metrics.TrafficHistory;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.millrace.api.group.ClassicGroupApi;
@@ -46,6 +47,9 @@ public final class Views {
     public record Listener(String name, String address, ListenerSecurity securityProtocol) {}
 
     public record ClusterStatus(List<StatusExchange.BrokerStatus> brokers) {}
+
+    /** The last hour of traffic, up to {@code nowMillis} on this broker's clock. */
+    public record History(long nowMillis, long intervalMillis, List<TrafficHistory.Sample> samples) {}
 
     public record Voters(List<Voter> members, int quorumSize) {}
 

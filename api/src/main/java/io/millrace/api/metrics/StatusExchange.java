@@ -1,4 +1,10 @@
 package io.millrace.api.metrics;
+import java.util.function.Supplier;
+import java.util.function.IntSupplier;
+import java.time.Instant;
+import java.util.stream.Collectors;
+import java.util.Map;
+import io.millrace.api.health.HealthStatistics;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -22,10 +28,15 @@ import java.util.stream.Stream;
 
 /**
  * The exchange of health, traffic and consumer lag between brokers, so that any broker can show the whole cluster.
- * Nothing is sent until a caller asks. Thread-safe.
+ * Each broker also samples all brokers for its own history, which therefore survives the loss of the others.
+ * Thread-safe.
  */
 public final class StatusExchange {
     private static final String SERVICE = "status";
+    
+    /** Responds without problems, and does not measure the lag. A release without this service ignores its requests. */
+    private static final String SAMPLE_SERVICE = "status-sample";
+
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final int LAGS_MAX = 200;
 
@@ -50,21 +61,65 @@ public final class StatusExchange {
 
     private final ActorSystem<?> system;
     private final ActorRef<StatusRequest> local;
+    private final TrafficHistory history = new TrafficHistory();
 
-    /** Starts the actor that reports this broker's status, as a child of the context's actor. */
-    public StatusExchange(ActorContext<?> context, HealthService health, RequestMeters requests, GroupLagCache lags) {
+    /**
+     * Starts the actors that report and sample, as children of the context's actor.
+     *
+     * @param brokers supplies the number of registered brokers
+     */
+    public StatusExchange(
+            ActorContext<?> context,
+            HealthService health,
+            RequestMeters requests,
+            GroupLagCache lags,
+            IntSupplier brokers) {
         this.system = context.getSystem();
-        Behavior<StatusRequest> reporter = Behaviors.receiveMessage(request -> {
-            request.replyTo().tell(new BrokerStatus(health.last(), requests.traffic(), largest(lags)));
-            return Behaviors.same();
+        this.local = serve(
+                context, SERVICE, () -> new BrokerStatus(health.last(), requests.traffic(), largest(lags.latest())));
+        var noHealth = new HealthReport(
+                health.last().brokerId(), Instant.EPOCH, HealthReport.Status.OK, List.of(), HealthStatistics.NONE);
+        ActorRef<StatusRequest> sampled = serve(
+                context, SAMPLE_SERVICE, () -> new BrokerStatus(noHealth, requests.traffic(), largest(lags.cached())));
+        Behavior<String> sampler = Behaviors.withTimers(timers -> {
+            timers.startTimerWithFixedDelay("sample", Duration.ofMillis(TrafficHistory.INTERVAL_MILLIS));
+            return Behaviors.receiveMessage(tick -> {
+                if (history.isLagDue()) {
+                    lags.latest();
+                }
+                sample(sampled, brokers.getAsInt());
+                return Behaviors.same();
+            });
         });
-        this.local =
-                context.spawn(Behaviors.supervise(reporter).onFailure(SupervisorStrategy.resume()), "status-reporter");
-        PeerMessaging.of(system).register(SERVICE, StatusRequest.class, local::tell);
+        context.spawn(Behaviors.supervise(sampler).onFailure(SupervisorStrategy.resume()), "status-sampler");
     }
 
-    private static List<GroupLag> largest(GroupLagCache lags) {
-        return lags.latest().entrySet().stream()
+    private static ActorRef<StatusRequest> serve(ActorContext<?> context, String name, Supplier<BrokerStatus> status) {
+        Behavior<StatusRequest> behavior = Behaviors.receiveMessage(request -> {
+            request.replyTo().tell(status.get());
+            return Behaviors.same();
+        });
+        ActorRef<StatusRequest> reporter =
+                context.spawn(Behaviors.supervise(behavior).onFailure(SupervisorStrategy.resume()), name + "-reporter");
+        PeerMessaging.of(context.getSystem()).register(name, StatusRequest.class, reporter::tell);
+        return reporter;
+    }
+
+    private void sample(ActorRef<StatusRequest> own, int brokers) {
+        long timeMillis = System.currentTimeMillis();
+        var unused = collect(own, SAMPLE_SERVICE).thenAccept(all -> history.add(
+                timeMillis,
+                brokers,
+                all.stream().collect(Collectors.toMap(it -> it.health().brokerId(), BrokerStatus::traffic)),
+                all.stream().flatMap(it -> it.lags().stream()).toList()));
+    }
+
+    public TrafficHistory history() {
+        return history;
+    }
+
+    private static List<GroupLag> largest(Map<GroupLagCache.GroupTopic, Long> lags) {
+        return lags.entrySet().stream()
                 .map(lag -> new GroupLag(lag.getKey().group(), lag.getKey().topic(), lag.getValue()))
                 .sorted(Comparator.comparingLong(GroupLag::records).reversed())
                 .limit(LAGS_MAX)
@@ -73,8 +128,12 @@ public final class StatusExchange {
 
     /** Returns the status of each broker that responds within two seconds, ordered by id. */
     public CompletionStage<List<BrokerStatus>> collect() {
+        return collect(local, SERVICE);
+    }
+
+    private CompletionStage<List<BrokerStatus>> collect(ActorRef<StatusRequest> own, String service) {
         var responses = Stream.concat(
-                        Stream.of(local), PeerMessaging.of(system).<StatusRequest>refsTo(SERVICE).values().stream())
+                        Stream.of(own), PeerMessaging.of(system).<StatusRequest>refsTo(service).values().stream())
                 .map(this::ask)
                 .toList();
         return CompletableFuture.allOf(responses.toArray(CompletableFuture<?>[]::new))

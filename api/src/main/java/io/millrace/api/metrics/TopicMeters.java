@@ -35,6 +35,9 @@ final class TopicMeters {
     private final Map<String, Counters> byTopic = new ConcurrentHashMap<>();
     private final Counters others = new Counters();
 
+    /** The traffic of deleted topics, so that the totals never fall. */
+    private final Counters retired = new Counters();
+
     TopicMeters(MeterRegistry registry, int topicsMax) {
         this.registry = registry;
         this.topicsMax = topicsMax;
@@ -74,6 +77,12 @@ final class TopicMeters {
             boolean deleted = !topics.contains(entry.getKey());
             if (deleted) {
                 entry.getValue().meters.forEach(registry::remove);
+            }
+            if (deleted && !TopicName.isInternal(entry.getKey())) {
+                retired.produceRecords.add(entry.getValue().produceRecords.sum());
+                retired.produceBytes.add(entry.getValue().produceBytes.sum());
+                retired.fetchRecords.add(entry.getValue().fetchRecords.sum());
+                retired.fetchBytes.add(entry.getValue().fetchBytes.sum());
             }
             return deleted;
         });
@@ -116,9 +125,10 @@ final class TopicMeters {
                 .register(registry);
     }
 
-    /** Returns the sum of a counter over the users' topics. */
-    long total(Function<Counters, LongAdder> counter) {
+    /** Returns the sum of a record or byte counter over the users' topics, including deleted ones. */
+    synchronized long total(Function<Counters, LongAdder> counter) {
         return counter.apply(others).sum()
+                + counter.apply(retired).sum()
                 + byTopic.entrySet().stream()
                         .filter(topic -> !TopicName.isInternal(topic.getKey()))
                         .mapToLong(topic -> counter.apply(topic.getValue()).sum())

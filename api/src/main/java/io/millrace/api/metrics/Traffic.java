@@ -24,4 +24,11 @@ public record Traffic(
 
     /** The number of requests that took at most this long. */
     public record Bucket(double upToMillis, long count) {}
+
+    long requestsUpTo(double millis) {
+        return produceLatency.stream()
+                .filter(bucket -> bucket.upToMillis() <= millis)
+                .mapToLong(Bucket::count)
+                .reduce(0, Math::max);
+    }
 }

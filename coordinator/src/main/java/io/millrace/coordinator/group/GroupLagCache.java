@@ -18,8 +18,8 @@ import java.util.function.Supplier;
 
 /**
  * A cache of the lag of the groups that this broker coordinates. A caller immediately gets the latest result, and
- * starts an asynchronous refresh if that result is stale. Leaders are therefore not queried while no one reads the
- * metric, and callers never wait for them. Thread-safe.
+ * starts an asynchronous refresh if that result is stale. Leaders are therefore not queried while there are no
+ * callers, and callers never wait for them. Thread-safe.
  *
  * <p>A refresh describes the groups one by one, and queries the log end offset of each partition only once.
  */
@@ -99,6 +99,11 @@ public final class GroupLagCache {
         if (tryStartRefresh()) {
             refresh();
         }
+        return lags;
+    }
+
+    /** Like {@link #latest}, but starts no refresh. */
+    public SortedMap<GroupTopic, Long> cached() {
         return lags;
     }
 

@@ -16,6 +16,7 @@ final class ClusterEndpoints {
         return List.of(
                 json("/api/v1/brokers", Views.Brokers.class, request -> api.brokers(request.caller())),
                 asyncJson("/api/v1/status", Views.ClusterStatus.class, request -> api.status(request.caller())),
+                json("/api/v1/history", Views.History.class, request -> api.history(request.caller())),
                 json("/api/v1/disk", Views.Disk.class, request -> api.disk(request.caller())),
                 asyncJson(
                         "/api/v1/controller", Views.ControllerPage.class, request -> api.controller(request.caller())),

@@ -41,6 +41,7 @@ final class JsonSchemas {
             Map.entry(long.class, type("integer").put("format", "int64")),
             Map.entry(Long.class, type("integer").put("format", "int64")),
             Map.entry(double.class, type("number")),
+            Map.entry(Double.class, type("number")),
             Map.entry(String.class, type("string")),
             Map.entry(UUID.class, type("string").put("format", "uuid")),
             Map.entry(Instant.class, type("string").put("format", "date-time")),

@@ -1,15 +1,17 @@
 import { useLayoutEffect, useRef } from '../lib/hooks.js';
 import uPlot from '../lib/uplot.js';
+import { get, useLoad } from '../api.js';
 import { bytes, compact, count, duration, sentence, sum, time, words } from '../format.js';
 import { Card, Facts, html, loaded, Page, Warnings } from '../ui.js';
 
 /** These have enough contrast in both themes. */
 const COLORS = ['#15a0b8', '#e8850c'];
+const SHADE = '#7d889640';
 const POWERS_OF_TWO = Array.from({ length: 44 }, (_, i) => 2 ** i);
 const AXIS = { stroke: '#7d8896', grid: { stroke: '#7d889628', width: 1 }, ticks: { show: false } };
 
 export const Overview = ({ status }) => html`
-  <${Page} title="Overview">${loaded(status, ({ brokers, reports, problems, silent, history, health }) => {
+  <${Page} title="Overview">${loaded(status, ({ brokers, reports, problems, silent, health }) => {
     const statistics = reports.map(report => report.health.statistics);
     return html`
       ${health === 'HEALTHY' && !status.error && html`<p class="notice good">No broker reports a problem.</p>`}
@@ -21,16 +23,49 @@ export const Overview = ({ status }) => html`
         'Under-replicated': count(sum(statistics, one => one.underReplicated)),
         'Without a leader': count(Math.max(0, ...statistics.map(one => one.offlinePartitions))),
       }} />
-      <div class="charts">
-        <${Chart} title="Records per second" history=${history} format=${compact}
-          series=${{ Produced: 'produceRecords', Fetched: 'fetchRecords' }} />
-        <${Chart} title="Bytes per second" history=${history} format=${bytes} steps=${{ incrs: POWERS_OF_TWO }}
-          series=${{ Produced: 'produceBytes', Fetched: 'fetchBytes' }} />
-        <${Chart} title="Produce latency" history=${history} format=${duration}
-          series=${{ Median: 'median', p99: 'p99' }} />
-        <${Chart} title="Consumer group lag" history=${history} format=${compact} series=${{ Records: 'lag' }} />
-      </div>`;
+      <${Charts} />`;
   })}<//>`;
+
+/** Returns the points of the charts, up to now. A point without values interrupts the lines. */
+async function loadHistory() {
+  const { nowMillis, intervalMillis, samples } = await get('history');
+  const points = samples.flatMap(({ timeMillis, rates, ...others }, i) => {
+    const point = { ...rates, ...others, start: (timeMillis - intervalMillis) / 1000, seconds: timeMillis / 1000 };
+    const endsLine = (samples[i + 1]?.timeMillis ?? nowMillis) - timeMillis > 1.9 * intervalMillis;
+    return endsLine ? [point, { seconds: (timeMillis + intervalMillis) / 1000 }] : [point];
+  });
+  return { points, now: nowMillis / 1000 };
+}
+
+const Charts = () => loaded(useLoad(loadHistory, [], 5000), history => html`
+  <div class="charts">
+    <${Chart} title="Records per second" history=${history} format=${compact}
+      series=${{ Produced: 'produceRecords', Fetched: 'fetchRecords' }} />
+    <${Chart} title="Bytes per second" history=${history} format=${bytes} steps=${{ incrs: POWERS_OF_TWO }}
+      series=${{ Produced: 'produceBytes', Fetched: 'fetchBytes' }} />
+    <${Chart} title="Produce latency" history=${history} format=${duration}
+      series=${{ Median: 'medianMillis', p99: 'p99Millis' }} />
+    <${Chart} title="Consumer group lag" history=${history} format=${compact} series=${{ Records: 'lag' }} />
+  </div>
+  <p class="muted">
+    ${history.points.length
+      ? `Recorded since ${time(history.points[0].start * 1000)}. `
+      : 'This broker has just started, and has no samples yet. '}
+    ${history.points.some(point => point.missingBrokers)
+    && 'Shaded periods lack the figures of a broker that was down, restarted or did not report.'}
+  </p>`);
+
+function shadeIncomplete(plot, points) {
+  const { ctx, bbox } = plot, x = seconds => Math.max(bbox.left, plot.valToPos(seconds, 'x', true));
+  const area = new Path2D();
+  for (const { start, seconds } of points.filter(point => point.missingBrokers)) {
+    area.rect(x(start), bbox.top, x(seconds) - x(start) + 1, bbox.height);
+  }
+  ctx.save();
+  ctx.fillStyle = SHADE;
+  ctx.fill(area);
+  ctx.restore();
+}
 
 const Problem = ({ problem, severity, since, remedy, affected, isPartial }) => html`
   <div class="notice ${severity === 'CRITICAL' ? 'bad' : 'warning'}">
@@ -44,14 +79,17 @@ const Problem = ({ problem, severity, since, remedy, affected, isPartial }) => h
 
 /** A time chart. The series map labels to fields of a sample. The legend shows the latest or the hovered sample. */
 function Chart({ title, history, series, format, steps }) {
-  const element = useRef(), plot = useRef();
+  const element = useRef(), plot = useRef(), latest = useRef();
+  latest.current = history;
   useLayoutEffect(() => {
+    const now = () => latest.current.now;
     const size = () => ({ width: element.current.clientWidth, height: 190 });
     plot.current = new uPlot({
       ...size(),
       cursor: { y: false, drag: { x: false } },
+      hooks: { drawAxes: [self => shadeIncomplete(self, latest.current.points)] },
       scales: {
-        x: { range: (_, min, max) => [Math.min(min ?? Infinity, (max ??= Date.now() / 1000) - 60), max] },
+        x: { range: () => [Math.min(latest.current.points[0]?.start ?? Infinity, now() - 60), now()] },
         y: { range: (_, min, max) => [0, (max || 1) * 1.15] },
       },
       axes: [
@@ -59,7 +97,7 @@ function Chart({ title, history, series, format, steps }) {
         { ...AXIS, ...steps, size: 64, values: (_, ticks) => ticks.map(format) },
       ],
       series: [{}, ...Object.keys(series).map((label, i) => ({
-        label, stroke: COLORS[i], fill: `${COLORS[i]}18`, width: 2, points: { size: 3 },
+        label, stroke: COLORS[i], fill: `${COLORS[i]}18`, width: 2, points: { show: true, size: 3 },
         value: (self, value, index, hovered) => format(hovered == null ? self.data?.[index]?.at(-1) : value),
       }))],
     }, [], element.current);
@@ -71,7 +109,8 @@ function Chart({ title, history, series, format, steps }) {
     };
   }, []);
   useLayoutEffect(() => {
-    plot.current.setData(['seconds', ...Object.values(series)].map(field => history.map(sample => sample[field])));
+    const column = field => history.points.map(point => point[field] ?? null);
+    plot.current.setData(['seconds', ...Object.values(series)].map(column));
   }, [history]);
   return html`<${Card} title=${title}><div ref=${element} /><//>`;
 }

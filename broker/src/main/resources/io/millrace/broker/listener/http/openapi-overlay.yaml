@@ -82,6 +82,10 @@ paths:
     get:
       operationId: status
       summary: Get the health, traffic and consumer lag of each broker that responds within two seconds
+  /api/v1/history:
+    get:
+      operationId: history
+      summary: Get the cluster's traffic and consumer lag for the last hour, or since this broker started
   /api/v1/login:
     post:
       tags: [security]
@@ -238,7 +242,9 @@ components:
     ProbeEndpoints.Ready: {properties: {status: {enum: [READY, NOT_READY]}}}
     ErrorResponses.ErrorBody: {properties: {reason: {pattern: "^[A-Z_]+$"}, message: {minLength: 1}}}
     HealthReport.Group: {properties: {remedy: {minLength: 1}, affected: {description: The first 100 entries}}}
-    Traffic: {description: Totals since the broker started. Deleting a topic reduces them. The histogram is cumulative}
+    Traffic: {description: Totals since the broker started. The histogram is cumulative}
+    TrafficRates: {description: Records and bytes per second. The produce latency is null without requests}
+    TrafficHistory.Sample: {description: The rates omit the brokers that did not report or have restarted}
     StatusExchange.GroupLag: {description: One of the 200 largest lags of the groups that the broker coordinates}
     Views.Disk: {description: "LOW: leaders reject produce requests. EXHAUSTED: followers also stop appending"}
     Views.TopicDisk: {description: The log sizes of the replicas that responded. Indexes are not included}
