@@ -81,6 +81,8 @@ public final class Main implements Callable<Integer> {
         System.setProperty("jdk.tls.rejectClientInitiatedRenegotiation", "true");
         // By default, a peer whose name does not exist yet stays unreachable for longer than the bootstrap delay.
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
+        // By default, a peer that returns with another IP address stays unreachable for up to 30 s.
+        Security.setProperty("networkaddress.cache.ttl", "5");
         int exitCode = run(arguments, System.err);
         // Exit explicitly, so that a stray non-daemon thread cannot keep the process alive.
         System.exit(exitCode);
