@@ -150,7 +150,7 @@ final class ApiWiring {
                 resources.readiness,
                 node.metadata,
                 node.liveness::isAlive,
-                node.leaders,
+                node.leaders::leaderOf,
                 node.inspection,
                 resources.metrics.replicas()::isQuiesced,
                 settings.diskReserve(),

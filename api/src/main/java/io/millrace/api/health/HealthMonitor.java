@@ -1,4 +1,6 @@
 package io.millrace.api.health;
+import java.util.function.Function;
+import io.millrace.node.routing.Leader;
 import java.util.Deque;
 import java.util.ArrayDeque;
 
@@ -41,6 +43,9 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
     private static final Duration INSPECTION_TIMEOUT = Duration.ofSeconds(2);
 
+/** A check that finds the first missing leader waits this long, so that it does not report a leader transfer. */
+private static final Duration TRANSFER_WAIT = Duration.ofMillis(500);
+
 /** For this many periodic checks, a new partition may be without its first leader. */
 private static final int FIRST_ELECTION_CHECKS = 12;
 
@@ -55,7 +60,7 @@ private enum Check implements Command {
         INSTANCE
     }
 
-    private record Inspected(Map<ReplicaId, Optional<PartitionStatus>> statuses, int quiesced) implements Command {}
+    private record Inspected(Map<ReplicaId, Optional<PartitionStatus>> statuses, int quiesced, boolean repeated) implements Command {}
 
     /** The inputs of a check. All of them must be thread-safe. */
     public record Sources(
@@ -63,7 +68,7 @@ private enum Check implements Command {
             Readiness readiness,
             MetadataView metadata,
             IntPredicate alive,
-            LeaderView leaders,
+            Function<PartitionKey, Optional<Leader>> leaders,
             InspectionService inspection,
             Predicate<ReplicaId> isQuiesced,
             DiskReserve reserve,
@@ -170,11 +175,10 @@ private Behavior<Command> onCheck() {
         getContext()
                 .pipeToSelf(
                         sources.inspection().inspect(toInspect, INSPECTION_TIMEOUT),
-                        (statuses, thrown) -> new Inspected(statuses, quiescedCount));
+                        (statuses, thrown) -> new Inspected(statuses, quiescedCount, false));
     }
 
     private Behavior<Command> onInspected(Inspected message) {
-        checking = false;
         HealthCheck.Result result = HealthCheck.of(new HealthCheck.Observations(
                 sources.brokerId(),
                 sources.readiness().missing().stream()
@@ -182,7 +186,7 @@ private Behavior<Command> onCheck() {
                         .toList(),
                 sources.metadata().current(),
                 sources.alive(),
-                sources.leaders()::leaderOf,
+                sources.leaders(),
                 message.statuses(),
                 message.quiesced(),
                 committedBefore, appliedIndexes.isEmpty() ? Long.MAX_VALUE : appliedIndexes.getFirst(),
@@ -191,7 +195,11 @@ private Behavior<Command> onCheck() {
                 sources.files().get(),
                 sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));
-        List<Finding> findings = new ArrayList<>(result.findings());
+        if (!message.repeated() && result.statistics().offlinePartitions() > 0 && health.last().statistics().offlinePartitions() == 0) {
+getContext().scheduleOnce(TRANSFER_WAIT, getContext().getSelf(), new Inspected(message.statuses(), message.quiesced(), true));
+return this; }
+checking = false;
+List<Finding> findings = new ArrayList<>(result.findings());
         sources.componentChecks().forEach(check -> findings.addAll(check.get()));
         findings.addAll(HealthCheck.brokenLinks(
                 sources.brokerId(), sources.routes().get().values()));

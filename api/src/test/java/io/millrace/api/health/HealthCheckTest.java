@@ -1,4 +1,15 @@
 package io.millrace.api.health;
+import org.junit.jupiter.api.AfterAll;
+import com.typesafe.config.ConfigFactory;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import io.millrace.node.routing.ReplicaInspector;
+import io.millrace.node.routing.InspectionService;
+import akka.actor.typed.ActorRef;
+import java.util.concurrent.atomic.AtomicInteger;
+import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.routing.LeaderView;
+import java.time.Clock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -40,7 +51,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** Tests the checks on broker 1 of three, which leads partition 0 of the topic "orders" and follows partition 1. */
-class HealthCheckTest {
+class HealthCheckTest { private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
     private static final long TOPIC = 17;
     private static final ReplicaId LED = new ReplicaId("orders", TOPIC, 0, 1);
     private static final ReplicaId FOLLOWED = new ReplicaId("orders", TOPIC, 1, 1);
@@ -115,7 +126,9 @@ private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
                 null);
     }
 
-    private HealthCheck.Result check() {
+    @AfterAll static void stop() { KIT.shutdownTestKit(); }
+
+private ClusterMetadata metadata() {
         TreeMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
         for (int broker = 1; broker <= 3; broker++) {
             brokers.put(
@@ -125,7 +138,7 @@ private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
         }
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
         topics.put("orders", new TopicMetadata("orders", TOPIC, new UUID(0, 1), 3, replicas));
-        ClusterMetadata metadata = new ClusterMetadata(
+        return new ClusterMetadata(
                 Optional.of("c"),
                 1,
                 controller,
@@ -139,10 +152,9 @@ private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
                 FeatureRange.INITIAL_LEVEL,
                 MemberDecisions.NONE,
                 100);
-        return HealthCheck.of(new HealthCheck.Observations(
-                1,
-                missing,
-                metadata,
+        }
+
+private HealthCheck.Result check() { return HealthCheck.of(new HealthCheck.Observations(1, missing, metadata(),
                 alive::contains,
                 key -> Optional.ofNullable(leaders.get(key)),
                 statuses,
@@ -224,6 +236,20 @@ assertThat(check().statistics().offlinePartitions()).isEqualTo(2);
 
 alive = Set.of(1, 2);
 assertThat(findings()).contains("NO_LEADER orders-0");
+}
+
+@Test void monitorReportsAMissingLeaderOnlyIfItIsStillMissingAMomentLater() {
+ActorRef<ReplicaInspector.Command> inspector = KIT.spawn(Behaviors.receiveMessage(command -> { ((ReplicaInspector.Inspect) command).result().complete(Map.of()); return Behaviors.same(); }));
+MetadataView view = new MetadataView();
+view.publish(new MetadataView.State(metadata(), true, Optional.empty()));
+AtomicInteger misses = new AtomicInteger(1);
+var sources = new HealthMonitor.Sources(1, new Readiness(), view, alive::contains, key -> Optional.of(leader(2, misses.getAndDecrement() <= 0)),
+new InspectionService(new LeaderView(), KIT.system().deadLetters(), inspector, waiter -> {}, Runnable::run), id -> true, RESERVE, new DiskReport(), () -> files, List::of, List.of(), Map::of, new ClusterClock(() -> 0, () -> 0));
+HealthService health = new HealthService(sources, Clock.systemUTC(), KIT::spawn);
+
+assertThat(health.check().toCompletableFuture().join().problems()).noneMatch(group -> group.problem() == Problem.NO_LEADER);
+misses.set(Integer.MAX_VALUE);
+assertThat(health.check().toCompletableFuture().join().problems()).anyMatch(group -> group.problem() == Problem.NO_LEADER);
 }
 
 @Test
