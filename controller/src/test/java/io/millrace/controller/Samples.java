@@ -122,4 +122,16 @@ public final class Samples {
         Arrays.stream(brokers).forEach(broker -> members.put(broker, new TreeSet<>(Set.of("member-" + broker))));
         return new LiveBrokers(members);
     }
+
+    /** Registers brokers 1, 2 and so on, one for each letter, in the rack with that name. */
+    public static ClusterMetadata withRacks(ClusterMetadata metadata, String racks) {
+        ClusterMetadata result = metadata;
+        for (int id = 1; id <= racks.length(); id++) {
+            BrokerRegistration plain = broker(id);
+            BrokerRegistration racked = new BrokerRegistration(
+                    id, plain.directoryId(), plain.client(), plain.http(), Optional.of(racks.substring(id - 1, id)));
+            result = apply(result, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), racked));
+        }
+        return result;
+    }
 }

@@ -42,7 +42,7 @@ public record PartitionReassignment(
         BROKER_LOST,
         /** The load on the brokers was uneven. */
         BALANCE,
-        /** An internal topic had fewer than three replicas, and the cluster has grown. */
+        /** An internal topic had fewer than three replicas or a majority in one rack, and the cluster has grown. */
         CLUSTER_GROWTH,
         /** A cause that this client does not know. */
         OTHER

@@ -13,6 +13,6 @@ public enum ReassignmentCause {
     BROKER_LOST,
     /** The load on the brokers was unbalanced. */
     BALANCE,
-    /** An internal topic had fewer than three replicas, and the cluster has grown. */
+    /** An internal topic had fewer than three replicas or a majority in one rack, and the cluster has grown. */
     CLUSTER_GROWTH
 }

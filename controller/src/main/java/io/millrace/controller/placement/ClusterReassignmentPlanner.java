@@ -25,7 +25,8 @@ import java.util.TreeSet;
  * order. The result is deterministic.
  *
  * <p>A reassignment whose target must also be vacated is redirected. One whose cause has gone away, because the broker
- * is back or no longer draining, is reverted. Internal topics grow to three replicas once there are three brokers.
+ * is back or no longer draining, is reverted. Internal topics grow to three replicas once there are three brokers,
+ * and are spread over racks once there are three racks.
  */
 public final class ClusterReassignmentPlanner {
     /**
@@ -217,6 +218,25 @@ public final class ClusterReassignmentPlanner {
                     resized(topic.targetReplicas(partition), INTERNAL_REPLICAS),
                     ReassignmentCause.CLUSTER_GROWTH,
                     "an internal topic needs " + INTERNAL_REPLICAS + " replicas");
+        } else if (topic.hasInternalName()
+                && topic.target(partition).isEmpty()
+                && alive.containsAll(topic.replicas(partition))) {
+            spreadOverRacks(topic, partition);
+        }
+    }
+
+    /** An internal topic is created on first use, possibly before the brokers of the other racks have started. */
+    private void spreadOverRacks(TopicMetadata topic, int partition) {
+        List<Integer> from = topic.replicas(partition);
+        List<Integer> emptiestFirst = candidates.stream()
+                .filter(broker -> !full.contains(broker))
+                .sorted(Comparator.comparingDouble(this::loadWithOneMore))
+                .toList();
+        List<Integer> to = RackSpread.spread(metadata, from, emptiestFirst);
+        if (!to.equals(from)) {
+            from.forEach(broker -> replicas.merge(broker, -1, Integer::sum));
+            to.forEach(broker -> replicas.merge(broker, 1, Integer::sum));
+            add(topic, partition, to, ReassignmentCause.CLUSTER_GROWTH, "one rack has a majority of its replicas");
         }
     }
 
@@ -295,7 +315,7 @@ public final class ClusterReassignmentPlanner {
                 .filter(broker -> !others.contains(broker))
                 .min(Comparator.<Integer, Boolean>comparing(full::contains)
                         .thenComparingLong(broker -> inSameRack(broker, others))
-                        .thenComparing(broker -> (replicas.getOrDefault(broker, 0) + 1) / capacityOf(broker))
+                        .thenComparingDouble(this::loadWithOneMore)
                         .thenComparing(Comparator.naturalOrder()));
     }
 
@@ -308,6 +328,10 @@ public final class ClusterReassignmentPlanner {
                                 && !mustVacate(other)
                                 && rackOf(other).equals(rack))
                         .count();
+    }
+
+    private double loadWithOneMore(int broker) {
+        return (replicas.getOrDefault(broker, 0) + 1) / capacityOf(broker);
     }
 
     private double capacityOf(int broker) {

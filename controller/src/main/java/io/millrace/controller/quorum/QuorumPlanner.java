@@ -1,4 +1,5 @@
 package io.millrace.controller.quorum;
+import io.millrace.controller.placement.RackSpread;
 
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
@@ -23,6 +24,7 @@ import java.util.TreeSet;
  *   <li>The quorum grows to the configured size as brokers join, but only to an odd number: two voters tolerate no more
  *       failures than one, and need both.
  *   <li>A voter that is draining or lost is replaced if another broker is available, and stays otherwise.
+ *   <li>While all voters are healthy, a majority in one rack is spread over other racks.
  *   <li>Only an operator shrinks the quorum.
  * </ul>
  *
@@ -57,6 +59,10 @@ public final class QuorumPlanner {
         }
         NavigableSet<Integer> target =
                 plan(quorum.target(), quorum.excluded(), lost, quorum.target().size());
+        if (target.equals(quorum.voters()) && live.containsAll(target) && quorum.recovering().isEmpty()) {
+            List<Integer> candidates = candidates(quorum.excluded(), target);
+            target = new TreeSet<>(RackSpread.spread(metadata, List.copyOf(target), candidates));
+        }
         return target.equals(quorum.target()) ? Optional.empty() : Optional.of(command(target, quorum.excluded()));
     }
 
@@ -119,9 +125,7 @@ public final class QuorumPlanner {
                 .filter(broker -> !metadata.draining().contains(broker) && !lost.contains(broker))
                 .filter(broker -> quorum.voters().contains(broker) || live.contains(broker))
                 .toList();
-        List<Integer> candidates = metadata.activeBrokers().stream()
-                .filter(broker -> live.contains(broker) && !excluded.contains(broker) && !kept.contains(broker))
-                .toList();
+        List<Integer> candidates = candidates(excluded, kept);
         List<Integer> irreplaceable = quorum.voters().stream()
                 .filter(broker -> !excluded.contains(broker))
                 .toList();
@@ -137,6 +141,12 @@ public final class QuorumPlanner {
             }
         }
         return target;
+    }
+
+    private List<Integer> candidates(Set<Integer> excluded, Collection<Integer> kept) {
+        return metadata.activeBrokers().stream()
+                .filter(broker -> live.contains(broker) && !excluded.contains(broker) && !kept.contains(broker))
+                .toList();
     }
 
     /** Prefers a current voter, then a reachable broker, then a rack with few voters, then a low id. */

@@ -394,4 +394,19 @@ class ClusterReassignmentPlannerTest {
                     assertThat(move.cause()).isEqualTo(ReassignmentCause.CLUSTER_GROWTH);
                 });
     }
+
+    @Test
+    void internalTopicInOneRackIsSpreadOnceThreeRacksAreAvailable() {
+        List<List<Integer>> oneRack = List.of(List.of(1, 2, 3), List.of(2, 3, 1));
+        ClusterMetadata metadata =
+                withTopic(withTopic(Samples.withRacks(cluster(), "aaabbcc"), "__groups", oneRack), "orders", oneRack);
+        Set<Integer> all = metadata.brokers().keySet();
+        assertThat(startable(metadata, Set.of(1, 2, 3, 4, 5), Set.of())).isEmpty();
+        assertThat(startable(metadata, Set.of(1, 2, 4, 5, 6, 7), Set.of())).isEmpty();
+        assertThat(ClusterReassignmentPlanner.plan(metadata, all, Set.of(6, 7), Set.of()).moves()).isEmpty();
+
+        List<PlannedReassignment> moves = startable(metadata, all, Set.of());
+        assertThat(moves).extracting(PlannedReassignment::to).containsExactly(List.of(1, 4, 6), List.of(2, 5, 7));
+        assertThat(startable(complete(begin(metadata, moves), moves.get(0)), all, Set.of())).isEmpty();
+    }
 }

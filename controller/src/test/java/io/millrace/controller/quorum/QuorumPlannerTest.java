@@ -9,7 +9,7 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.api.ControllerResult.Submit;
-import io.millrace.controller.metadata.BrokerRegistration;
+
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
@@ -98,15 +98,47 @@ class QuorumPlannerTest {
 
     @Test
     void newVotersComeFromOtherRacks() {
-        metadata = cluster(Set.of(1));
-        for (int id = 1; id <= 4; id++) {
-            BrokerRegistration plain = Samples.broker(id);
-            BrokerRegistration racked = new BrokerRegistration(
-                    id, plain.directoryId(), plain.client(), plain.http(), Optional.of(id <= 2 ? "a" : "rack-" + id));
-            metadata =
-                    apply(metadata, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), racked));
-        }
+        metadata = Samples.withRacks(cluster(Set.of(1)), "aabc");
         assertThat(target()).containsExactly(1, 3, 4);
+    }
+
+    @Test
+    void votersOfOneRackAreSpreadOnceThreeRacksAreReachable() {
+        metadata = Samples.withRacks(cluster(Set.of(1, 2, 3)), "aaabbcc");
+        live = Set.of(1, 2, 3, 4, 5);
+        assertThat(target()).as("one of two racks always has the majority").containsExactly(1, 2, 3);
+        live = Set.of(1, 2, 4, 5, 6, 7);
+        assertThat(target()).as("a voter is unreachable").containsExactly(1, 2, 3);
+
+        live = Set.of(1, 2, 3, 4, 5, 6, 7);
+        assertThat(target()).containsExactly(1, 4, 6);
+        raftReachesTarget();
+        assertThat(target()).containsExactly(1, 4, 6);
+    }
+
+    @Test
+    void voterReturnsToARackThatWasLostUnlessItsBrokersAreExcluded() {
+        metadata = Samples.withRacks(cluster(Set.of(1, 2, 3)), "abca");
+        live = Set.of(1, 2, 4);
+        lost = Set.of(3);
+        assertThat(target()).containsExactly(1, 2, 4);
+        raftReachesTarget();
+
+        live = Set.of(1, 2, 3, 4);
+        lost = Set.of();
+        assertThat(target()).containsExactly(1, 2, 3);
+        raftReachesTarget();
+
+        submit(planner().remove(3));
+        raftReachesTarget();
+        assertThat(target()).containsExactly(1, 2, 4);
+    }
+
+    @Test
+    void fiveVotersKeepAtMostTwoInEachRack() {
+        metadata = Samples.withRacks(cluster(Set.of(1, 2, 3, 4, 5)), "aaabbcc");
+        live = Set.of(1, 2, 3, 4, 5, 6, 7);
+        assertThat(target()).containsExactly(1, 2, 4, 5, 6);
     }
 
     @Test
