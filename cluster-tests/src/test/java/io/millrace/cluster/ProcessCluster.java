@@ -95,6 +95,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final Map<String, String> environment = new HashMap<>();
     private boolean optimizing;
     private Path build = HOME;
+    private IntFunction<String> clientHost = id -> "127.0.0.1";
     private final HttpClient httpClient;
 
     ProcessCluster(Path directory, int size) throws IOException {
@@ -134,6 +135,18 @@ public final class ProcessCluster implements AutoCloseable {
         int[] ports = freePorts(PORTS_PER_BROKER * size);
         Arrays.fill(ports, 0, size, port);
         return new ProcessCluster(directory, ports, id -> "127.0.0." + id, more, Optional.empty());
+    }
+
+    /** Returns a cluster without security in which each broker has all its ports on its own address. */
+    public static ProcessCluster onHosts(Path directory, int size, IntFunction<String> host, IntFunction<String> more)
+            throws IOException {
+        IntFunction<String> settings = id ->
+                "millrace { cluster.host = \"%1$s\", client.host = \"%1$s\", security.allow-insecure = on }%n%2$s"
+                        .formatted(host.apply(id), more.apply(id));
+        ProcessCluster cluster =
+                new ProcessCluster(directory, freePorts(PORTS_PER_BROKER * size), host, settings, Optional.empty());
+        cluster.clientHost = host;
+        return cluster;
     }
 
     /**
@@ -256,7 +269,7 @@ public final class ProcessCluster implements AutoCloseable {
     /** Returns the client addresses of the brokers, in id order. */
     public List<String> addresses() {
         return IntStream.range(0, size)
-                .mapToObj(i -> "127.0.0.1:" + clientPorts[i])
+                .mapToObj(i -> clientHost.apply(i + 1) + ":" + clientPorts[i])
                 .toList();
     }
 
@@ -317,7 +330,7 @@ public final class ProcessCluster implements AutoCloseable {
      *
      * @param wrapper a command that executes its arguments, such as {@code env}
      */
-    void startThrough(int id, List<String> wrapper, String javaOptions) throws IOException {
+    public void startThrough(int id, List<String> wrapper, String javaOptions) throws IOException {
         ProcessBuilder builder = broker(configOf(id), outputOf(id));
         builder.command().addAll(0, wrapper);
         builder.environment().merge("MILLRACE_JAVA_OPTS", javaOptions, (usual, more) -> usual + " " + more);
