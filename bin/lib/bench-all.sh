@@ -21,6 +21,7 @@ suite restart 11 '' '--partitions 20' restart
 suite delayed 6 '--seconds 12' '--seconds 1 --messages 1000' delayed
 suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
+suite delay 3 '--seconds 4' '--seconds 1' delay
 suite events 2 '' '--rounds 1' scenarios events
 suite delay 2 '--seconds 3' '--seconds 1' delay
 

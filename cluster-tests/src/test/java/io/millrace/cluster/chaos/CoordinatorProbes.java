@@ -1,4 +1,5 @@
 package io.millrace.cluster.chaos;
+import java.util.concurrent.atomic.AtomicLong;
 import java.time.Duration;
 import java.util.stream.IntStream;
 import io.millrace.protocol.KeyPartitioner;

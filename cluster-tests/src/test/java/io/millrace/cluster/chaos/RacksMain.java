@@ -1,4 +1,5 @@
 package io.millrace.cluster.chaos;
+import io.millrace.client.MillraceClient;
 import java.util.function.IntFunction;
 import java.util.function.BooleanSupplier;
 import java.util.List;
