@@ -1,4 +1,5 @@
 package io.millrace.benchmarks.paired;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.Map;
 import java.time.Duration;
@@ -23,10 +24,10 @@ final class NetworkDelayBenchMain extends PairedBench {
     private static final Duration DELAY = Duration.ofMillis(5);
     private static final int RECORD_BYTES = 1_024;
 
-    /** The brokers advertise this address to each other, but listen on {@link #BROKER_HOST}. */
+    /** The brokers advertise this address to each other, but listen on 127.0.0.1. */
     private static final String PROXY_HOST = "127.0.0.2";
 
-    private static final String BROKER_HOST = "127.0.0.1";
+    
 
     /** A producer's load. A rate of 0 is unlimited. */
     private record Workload(String name, int partitions, int recordsPerSecond, int warmUps) {}
@@ -47,11 +48,11 @@ final class NetworkDelayBenchMain extends PairedBench {
     void measure() throws Exception {
         DelayProxy proxy = closeLater(new DelayProxy());
         for (int port = basePort; port < basePort + ServerCluster.PORTS; port++) {
-            proxy.forward(new InetSocketAddress(PROXY_HOST, port), new InetSocketAddress(BROKER_HOST, port));
+            proxy.forward(new InetSocketAddress(PROXY_HOST, port), new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
         }
         MillraceCluster cluster = startCluster(
                 "-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off -Dmillrace.cluster.host="
-                        + PROXY_HOST + " -Dmillrace.cluster.bind-host=" + BROKER_HOST,
+                        + PROXY_HOST + " -Dmillrace.cluster.bind-host=127.0.0.1",
                 newDirectory());
         MillraceLoadClient load = closeLater(new MillraceLoadClient(cluster.bootstrap(), Transport.NATIVE, true));
         for (Workload workload : WORKLOADS) {
