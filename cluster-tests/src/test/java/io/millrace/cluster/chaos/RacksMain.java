@@ -94,6 +94,7 @@ final class RacksMain {
         load.awaitAcknowledged(OBSERVED_SECONDS * RATE_PER_PARTITION);
 
         measure("no fault", load, probes, this::awaitSpread);
+        leadFromFirstRack();
         measure("lose the rack", load, probes, this::loseRack);
         measure("without the rack", load, probes, () -> {
             try (MillraceClient fresh = cluster.client()) {
@@ -142,6 +143,16 @@ final class RacksMain {
         }
         brokers.forEach(cluster::awaitReady);
         log("brokers " + brokers + " are ready");
+    }
+
+    /** The first rack leads the internal topics, so the controller may have given it no leader of the load. */
+    private void leadFromFirstRack() {
+        for (PartitionDescription partition : admin.describeTopic(Load.topic()).partitions()) {
+            int replica = partition.replicas().stream().filter(FIRST_RACK::contains).findFirst().orElseThrow();
+            if (partition.partition() % 2 == 0 && partition.leader().orElse(0) != replica) {
+                admin.transferLeader(Load.topic(), partition.partition(), replica);
+            }
+        }
     }
 
     /** Disconnects the brokers before it kills them, so that no peer sees a connection close. */
