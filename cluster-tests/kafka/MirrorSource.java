@@ -7,6 +7,13 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.AccessControlEntry;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourceType;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
@@ -24,6 +31,11 @@ public final class MirrorSource {
             var compacted = Map.of("cleanup.policy", "compact", "segment.ms", "500", "min.cleanable.dirty.ratio", "0");
             var ledger = new NewTopic(LEDGER.topic(), 2, (short) 1).configs(Map.of("retention.ms", "86400000"));
             admin.createTopics(List.of(ledger, new NewTopic(TABLE, 1, (short) 1).configs(compacted))).all().get();
+            admin.createAcls(List.of(
+                    rule(AclPermissionType.ALLOW, "User:alice", "10.0.0.1"),
+                    rule(AclPermissionType.ALLOW, "User:bob", "*"),
+                    rule(AclPermissionType.DENY, "User:bob", "10.0.0.0/8"),
+                    rule(AclPermissionType.DENY, "User:carol", "*"))).all().get();
             producer.initTransactions();
             for (int round = 0; System.in.available() == 0; round++) {
                 boolean aborts = round % 3 == 2;
@@ -49,5 +61,11 @@ public final class MirrorSource {
                 }
             }
         }
+    }
+
+    private static AclBinding rule(AclPermissionType permission, String principal, String host) {
+        return new AclBinding(
+                new ResourcePattern(ResourceType.TOPIC, "mirrored-", PatternType.PREFIXED),
+                new AccessControlEntry(principal, host, AclOperation.ALL, permission));
     }
 }

@@ -213,4 +213,9 @@ class MigrationTest {
         commit(source, "unread", 1);
         assertThat(mirror("--topics unread --cutover")).startsWith("0 ");
     }
+
+    @Test
+    void aclsNeedASourceWithAnAuthorizer() {
+        assertThat(mirror("--topics none --acls")).startsWith("1 ").contains("the source has no authorizer");
+    }
 }

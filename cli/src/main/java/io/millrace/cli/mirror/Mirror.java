@@ -1,4 +1,5 @@
 package io.millrace.cli.mirror;
+import io.millrace.protocol.security.Acl;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
@@ -94,6 +95,7 @@ final class Mirror implements AutoCloseable {
                 warn("topic '" + topic.name() + "' has been cut over, and is no longer copied");
             }
         }
+        copyAcls(false);
         if (topics.isEmpty()) {
             throw new CliException("the source has no topic to copy; check --topics and the rights in --from-config");
         }
@@ -107,6 +109,16 @@ final class Mirror implements AutoCloseable {
             resume(added);
         }
         copySchemas();
+    }
+
+    private void copyAcls(boolean writable) {
+        if (options.acls) {
+            String clusterId = source.clusterId();
+            Set<String> names = copies.copiesOf(clusterId, options.topics.asMatchPredicate());
+            Set<Acl> rules = AclTranslator.translate(source.acls(), names, this::warn);
+            new AclCopier(target.security(), copies, clusterId)
+                    .copy(writable ? rules : AclTranslator.readOnly(rules), names, console::report);
+        }
     }
 
     private void copySchemas() {
@@ -313,6 +325,7 @@ final class Mirror implements AutoCloseable {
         if (schemas != null) {
             target.schemas().reserveIds(schemas.lastReservedId());
         }
+        copyAcls(true);
         topics.values().forEach(copies::finish);
         console.report("all partitions match; the clients can now use the target\n");
     }

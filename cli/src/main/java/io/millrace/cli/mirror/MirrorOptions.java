@@ -56,6 +56,12 @@ final class MirrorOptions {
             description = "Omit timestamps from the checksums. Needed for records that have none in the source.")
     boolean ignoreTimestamps;
 
+    @Option(
+            names = "--acls",
+            description = "Also copy the ACLs of the copied topics, and of all groups and transactional ids."
+                    + " Rights to change a topic follow at the cutover.")
+    boolean acls;
+
     @Option(names = "--schema-registry", paramLabel = "URL", description = "Also copy this registry, with its ids.")
     @Nullable URI registry;
 

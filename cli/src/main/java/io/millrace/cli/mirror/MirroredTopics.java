@@ -1,4 +1,7 @@
 package io.millrace.cli.mirror;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.Set;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.client.MillraceClient;
@@ -26,7 +29,8 @@ import java.util.stream.IntStream;
 
 /**
  * The mirror's topics in the target. The compacted topic {@value #ORIGINS} maps each one's UUID to its source, so that
- * the mirror never appends to a topic with other content. Not thread-safe.
+ * the mirror never appends to a topic with other content. It also maps each copied ACL rule to its source.
+ * Not thread-safe.
  */
 final class MirroredTopics {
     static final String ORIGINS = "millrace-mirror";
@@ -110,9 +114,32 @@ final class MirroredTopics {
     }
 
     private void record(TopicDescription topic, String origin) {
+        record(List.of(topic.uuid().toString()), origin);
+    }
+
+    /** Stores the origin of topics or ACL rules. An empty origin deletes it. */
+    void record(List<String> keys, String origin) {
+        Bytes value = origin.isEmpty() ? null : Bytes.utf8(origin);
         try (Producer producer = client.newProducer()) {
-            producer.sendSync(ProducerRecord.of(ORIGINS, Bytes.utf8(topic.uuid().toString()), Bytes.utf8(origin)));
+            keys.stream()
+                    .map(key -> producer.send(ProducerRecord.of(ORIGINS, Bytes.utf8(key), value)))
+                    .toList()
+                    .forEach(CompletableFuture::join);
         }
+        keys.forEach(key -> origins.put(key, origin));
+    }
+
+    String originOf(String key) {
+        return origins.getOrDefault(key, "");
+    }
+
+    /** Returns the copies that are not cut over, including those of topics that the source has deleted. */
+    Set<String> copiesOf(String clusterId, Predicate<String> selected) {
+        return existing.values().stream()
+                .filter(topic -> originOf(topic.uuid().toString()).startsWith(clusterId + " "))
+                .map(TopicDescription::name)
+                .filter(selected)
+                .collect(Collectors.toSet());
     }
 
     private void applySettings(SourceCluster.Topic source, Predicate<String> included) {

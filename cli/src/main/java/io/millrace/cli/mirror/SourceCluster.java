@@ -1,4 +1,10 @@
 package io.millrace.cli.mirror;
+import java.util.Collection;
+import java.util.concurrent.CompletionException;
+import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.SecurityDisabledException;
+import org.apache.kafka.common.acl.AclBindingFilter;
+import org.apache.kafka.common.acl.AclBinding;
 
 import io.millrace.cli.mirror.CodecDeserializer.Decoded;
 import io.millrace.cli.support.CliException;
@@ -108,6 +114,21 @@ final class SourceCluster implements AutoCloseable {
 
     String clusterId() {
         return await(admin.describeCluster().clusterId());
+    }
+
+    /** Returns all ACLs. A refusal is an error, because an empty result would remove the copied rules. */
+    Collection<AclBinding> acls() {
+        try {
+            return await(admin.describeAcls(AclBindingFilter.ANY).values());
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof SecurityDisabledException) {
+                throw new CliException("cannot copy ACLs, because the source has no authorizer; omit --acls");
+            } else if (e.getCause() instanceof AuthorizationException) {
+                throw new CliException("cannot list the source's ACLs; allow the user of --from-config to DESCRIBE"
+                        + " the cluster, or omit --acls");
+            }
+            throw e;
+        }
     }
 
     List<Topic> topics(Predicate<String> selected) {
