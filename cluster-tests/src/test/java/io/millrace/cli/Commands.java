@@ -13,14 +13,14 @@ public final class Commands {
     private Commands() {}
 
     /** Runs a command to completion with empty standard input. */
-    public static Result run(String bootstrap, String... arguments) {
+    public static Result run(Map<String, String> environment, String... arguments) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Console console = new Console(
                 InputStream.nullInputStream(),
                 out,
                 new PrintStream(err, true, StandardCharsets.UTF_8),
-                Map.of("MILLRACE_BOOTSTRAP", bootstrap),
+                environment,
                 false);
         int exitCode = MillraceCli.run(console, arguments);
         return new Result(exitCode, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));

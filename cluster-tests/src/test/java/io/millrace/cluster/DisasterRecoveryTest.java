@@ -1,4 +1,11 @@
 package io.millrace.cluster;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.protocol.TopicName;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
+
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -20,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
 @Tag("long-1")
 class DisasterRecoveryTest {
+    private static final String PASSWORD = "the password of alice";
     private static final String RECORD =
             """
             "timestampMillis":%d,"keyBase64":"/wA=","value":"kept","headers":[{"key":"h","value":null}]}"""
@@ -27,8 +35,14 @@ class DisasterRecoveryTest {
 
     @Test
     void staleSurvivorFencesTheRunningOldMajorityAndRegainsThreeReplicas(@TempDir Path directory) throws Exception {
-        try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
+        try (ProcessCluster cluster = ProcessCluster.secure(directory, 3, id -> "")) {
             cluster.startAll();
+            try (MillraceClient client = cluster.client()) {
+                client.security().createUser("alice", PASSWORD);
+            }
+            int keptSchema = register(cluster, "int");
+            admin(cluster, "acl add --principal User:alice --operation READ --topic orders");
+            awaitReplicas(cluster, 3, TopicName.SCHEMAS, 0);
             admin(cluster, "topic create orders --partitions 1 --replication-factor 3");
             produce(cluster, "orders --from-json", "{" + RECORD);
             awaitReplicas(cluster, 3, "orders", 0);
@@ -37,6 +51,8 @@ class DisasterRecoveryTest {
                     .contains("in use");
             cluster.stop(3);
             produce(cluster, "orders", "lost\nlost");
+            int lostSchema = register(cluster, "long");
+            admin(cluster, "acl add --principal User:alice --operation READ --topic forgotten");
             admin(cluster, "topic create forgotten --partitions 1 --replication-factor 2");
 
             assertThat(tool(cluster, "log dump " + replicaOf(cluster, 3, "orders")))
@@ -53,12 +69,20 @@ class DisasterRecoveryTest {
                     .as("a consumer that had read the lost records")
                     .isEqualTo("new\n");
 
+            assertThat(admin(cluster, "schema get --id " + keptSchema)).contains("int");
+            assertThat(register(cluster, "string")).isGreaterThan(lostSchema);
+            assertThat(cluster.administer("schema", "get", "--id", "" + lostSchema).exitCode()).isOne();
+
             cluster.startAll(List.of(1, 2));
             awaitReplicas(cluster, 3, "orders", 0);
             awaitThreeVoters(cluster, 3, "/api/v1/metadata");
             cluster.stop(3);
             admin(cluster, "topic create forgotten --partitions 1 --replication-factor 2");
             assertThat(admin(cluster, "consume orders --until-end")).isEqualTo("kept\nnew\n");
+            try (MillraceClient alice = cluster.clientBuilder().credentials(Credentials.password("alice", PASSWORD)).build()) {
+                assertThat(alice.reader("orders", 0).fetch(0).join().records()).isNotEmpty();
+                assertThatThrownBy(() -> alice.admin().describeTopic("forgotten")).hasMessageContaining("not authorized");
+            }
         }
     }
 
@@ -198,6 +222,11 @@ class DisasterRecoveryTest {
 
     private static void produce(ProcessCluster cluster, String arguments, String lines) throws IOException {
         admin(cluster, "produce " + arguments + " --file " + cluster.write(lines));
+    }
+
+    private static int register(ProcessCluster cluster, String type) throws IOException {
+        String added = admin(cluster, "schema register --json --type avro " + type + " " + cluster.write('"' + type + '"'));
+        return new ObjectMapper().readTree(added).required("id").intValue();
     }
 
     private static String admin(ProcessCluster cluster, String command) {

@@ -436,7 +436,10 @@ public final class ProcessCluster implements AutoCloseable {
      * to start.
      */
     public Result administer(String... arguments) {
-        return Commands.run(String.join(",", addresses()), arguments);
+        Map<String, String> variables = new HashMap<>(Map.of("MILLRACE_BOOTSTRAP", String.join(",", addresses())));
+        security.ifPresent(files -> variables.putAll(Map.of(
+                "MILLRACE_TLS_CA", files.caFile().toString(), "MILLRACE_USER", ADMIN, "MILLRACE_PASSWORD", ADMIN_PASSWORD)));
+        return Commands.run(variables, arguments);
     }
 
     /** Writes the text to a temporary file, as input for a command. */
