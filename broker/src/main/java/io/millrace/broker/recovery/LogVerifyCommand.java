@@ -33,7 +33,7 @@ final class LogVerifyCommand implements Callable<Integer> {
         int failed = 0;
         for (Path replica : replicas) {
             try (OfflineLog log = OfflineLog.open(replica)) {
-                OfflineLog.Summary found = log.verify();
+                OfflineLog.Summary found = log.verify(batch -> {});
                 out.println("OK      " + replica.getFileName() + ": " + found.records() + " records, end offset "
                         + found.endOffset() + ", last entry " + found.last().index() + " in term "
                         + found.last().term());

@@ -1,4 +1,5 @@
 package io.millrace.broker.recovery;
+import io.millrace.partition.producer.OpenTransaction;
 
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.raft.log.CompactedLog;
@@ -47,8 +48,9 @@ final class OfflineLog implements Closeable {
      * @param records includes transaction markers and aborted records
      * @param newestMillis the largest record timestamp, or -1
      * @param voters the voters of the last configuration; empty if the group still has its bootstrap members
+     * @param open the transactions without a marker
      */
-    record Summary(LogPosition last, long endOffset, long records, long newestMillis, List<Integer> voters) {}
+    record Summary(LogPosition last, long endOffset, long records, long newestMillis, List<Integer> voters, List<OpenTransaction> open) {}
 
     private final SegmentedLog log;
     private final boolean metadata;
@@ -159,7 +161,7 @@ final class OfflineLog implements Closeable {
     }
 
     /** Reads the whole log and checks all checksums. Throws if the log is damaged or incomplete. */
-    Summary verify() throws IOException {
+    Summary verify(Visitor<RecordBatch> validated) throws IOException {
         if (compactedEndOffset() > log.nextOffset()) {
             throw new IOException("the replica stopped while it was receiving a snapshot, so its log is incomplete");
         }
@@ -169,14 +171,20 @@ final class OfflineLog implements Closeable {
             Optional<Membership> members = Optional.empty();
         };
         found.members = log.startSnapshot().map(start -> start.configuration().membership());
+        PartitionStateMachine machine = new PartitionStateMachine();
+        log.startSnapshot().filter(start -> !metadata).ifPresent(start -> machine.restore(start.state()));
         scan(
                 entry -> {
+                    if (!metadata) {
+                        machine.apply(entry);
+                    }
                     if (entry.type() == EntryType.CONFIGURATION) {
                         found.members = Optional.of(MembershipCodec.decode(entry.payload()));
                     }
                 },
                 batch -> {
                     batch.validateStored();
+                    validated.visit(batch);
                     found.records += batch.recordCount();
                     found.newestMillis = Math.max(found.newestMillis, batch.maxTimestampMillis());
                 });
@@ -184,13 +192,18 @@ final class OfflineLog implements Closeable {
                 .flatMap(members -> members.voters().stream())
                 .map(NodeId::value)
                 .toList();
-        return new Summary(log.lastPosition(), log.nextOffset(), found.records, found.newestMillis, voters);
+        List<OpenTransaction> open = stateOf(machine).transactions().open();
+        return new Summary(log.lastPosition(), log.nextOffset(), found.records, found.newestMillis, voters, open);
     }
 
     /** Returns the transactions and the log start offset at the end of a partition's log. */
     ProducerState producerState() throws IOException {
         PartitionStateMachine machine = new PartitionStateMachine();
         replay(machine);
+        return stateOf(machine);
+    }
+
+    private static ProducerState stateOf(PartitionStateMachine machine) {
         return ProducerState.fromBytes(machine.snapshot().toByteArray(), Optional.empty());
     }
 

@@ -1,4 +1,5 @@
 package io.millrace.broker.recovery;
+import io.millrace.partition.producer.OpenTransaction;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.millrace.broker.recovery.RecoveryPlan.Action;
@@ -160,6 +161,7 @@ final class RecoverCommand implements Callable<Integer> {
         }
         FileStorage.in(dataDir).syncDirectory();
         new RecoveryExecutor(directory, plan).apply();
+        printTransactions(plan);
         out.println("Broker " + directory.brokerId() + " now belongs to cluster "
                 + plan.cluster().clusterId() + ".");
         out.println("When all of the survivors " + plan.setAside().keySet() + " are recovered, start them.");
@@ -194,6 +196,7 @@ final class RecoverCommand implements Callable<Integer> {
                                 partition, tiered.containsKey(partition.source().topic())));
             }
         }
+        printTransactions(plan);
         tiered.forEach((name, topic) -> out.printf(
                 "TIERED     %s keeps its uploaded records in the store. To attach them after the recovery:%n"
                         + "           millrace topic restore --as %s-restored --from REMOTE_STORAGE_URL/%s%n",
@@ -213,13 +216,31 @@ final class RecoverCommand implements Callable<Integer> {
 
                 The survivors cannot know how much the lost brokers had acknowledged. In addition:
                 - Records that were never acknowledged may become visible, in place of acknowledged ones.
-                - Recent transactions may not be atomic, and aborted records may become visible.
+                - Recent transactions may not be atomic: those with an uncertain outcome are aborted.
                 - Groups, queues, routes and the scheduler may repeat recent work.""");
+    }
+
+    private void printTransactions(RecoveryPlan plan) {
+        for (PartitionPlan partition : plan.partitions()) {
+            for (OpenTransaction open : partition.log().open()) {
+                TransactionOutcomes.Outcome outcome = plan.transactions().of(partition, open);
+                String reason = switch (outcome) {
+                    case COMMIT -> "was committed";
+                    case ABORT -> "has an uncertain outcome, and may be committed in other partitions";
+                    case OPEN -> "is left to its coordinator, or aborted after the start if that is RESET";
+                };
+                out.printf("%-10s %s:%s offsets %s to %s: the transaction of producer %s %s%n",
+                        outcome, partition.source().topic(), partition.source().partition(),
+                        open.firstOffset(), open.lastOffset(), open.producerId(), reason);
+            }
+        }
     }
 
     private static String describe(PartitionPlan partition, boolean isTiered) {
         if (!partition.isForced()) {
             return "has no majority and was not chosen, so it remains without a leader";
+        } else if (partition.action() == Action.RESET) {
+            return "forgets its transactional ids; restarted producers get new producer ids";
         }
         OfflineLog.Summary log = partition.log();
         String lost = isTiered ? "are lost unless they were uploaded" : "are lost";

@@ -1,4 +1,6 @@
 package io.millrace.broker.recovery;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.TransactionMarker;
 
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
 import io.millrace.controller.quorum.MetadataCodec;
@@ -92,6 +94,13 @@ final class RecoveryExecutor {
             if (partition.offsetGap() > 0) {
                 log.append(List.of(new Entry(
                         next + 1, plan.term(), EntryType.DATA, gap(log.nextOffset(), partition.offsetGap()))));
+            }
+            for (TransactionMarker marker : plan.transactions().markers(partition)) {
+                byte[] batch = marker.toBatch(partition.log().newestMillis()).toByteArray();
+                int leaderEpoch = (int) Math.min(plan.term(), Integer.MAX_VALUE);
+                RecordBatches.assignOffsets(batch, 0, batch.length, log.nextOffset(), leaderEpoch);
+                long index = log.lastPosition().index() + 1;
+                log.append(List.of(new Entry(index, plan.term(), EntryType.DATA, Payload.wrap(batch))));
             }
         }
     }

@@ -21,6 +21,7 @@ record RecoveryPlan(
         ClusterMetadata metadata,
         long term,
         List<PartitionPlan> partitions,
+        TransactionOutcomes transactions,
         Map<Integer, Set<String>> setAside) {
 
     enum Action {
@@ -31,7 +32,9 @@ record RecoveryPlan(
         /** The most recent surviving replica becomes the only voter. */
         RECOVER,
         /** No intact replica survives, so an empty one becomes the only voter. */
-        EMPTY
+        EMPTY,
+        /** A transaction coordinator starts empty, because stale state would reuse epochs and reverse outcomes. */
+        RESET
     }
 
     /**
@@ -42,7 +45,7 @@ record RecoveryPlan(
      */
     record PartitionPlan(Action action, ReplicaId source, OfflineLog.Summary log, int offsetGap) {
         boolean isForced() {
-            return action == Action.RECOVER || action == Action.EMPTY;
+            return action == Action.RECOVER || action == Action.EMPTY || action == Action.RESET;
         }
     }
 

@@ -31,7 +31,7 @@ final class RecoveryPlanner {
     /** Producer ids derive from the metadata index, and reach the range of internal ids at about 4.4 billion. */
     private static final long METADATA_INDEX_MAX = 4_000_000_000L;
 
-    private static final OfflineLog.Summary NO_LOG = new OfflineLog.Summary(LogPosition.ZERO, 0, 0, -1, List.of());
+    private static final OfflineLog.Summary NO_LOG = new OfflineLog.Summary(LogPosition.ZERO, 0, 0, -1, List.of(), List.of());
 
     private final RecoveryRequest request;
     private final List<SurvivorReport> survivors;
@@ -88,6 +88,7 @@ final class RecoveryPlanner {
                 metadata.recovered(cluster.clusterId(), metadataSource.brokerId(), topics, index),
                 lastTerm + TERM_GAP,
                 partitions,
+                new TransactionOutcomes(survivors, partitions),
                 setAside);
     }
 
@@ -184,6 +185,9 @@ final class RecoveryPlanner {
             action = Action.KEEP;
         } else if (!named && !request.all()) {
             action = Action.OFFLINE;
+        } else if (topic.name().equals(TopicName.TRANSACTIONS)) {
+            action = Action.RESET;
+            log = NO_LOG;
         } else {
             action = source.isPresent() ? Action.RECOVER : Action.EMPTY;
         }

@@ -30,7 +30,8 @@ record SurvivorReport(
         ClusterIdentity cluster,
         String metadata,
         NavigableMap<String, OfflineLog.Summary> logs,
-        NavigableSet<String> damaged) {
+        NavigableSet<String> damaged,
+        CommitEvidence commits) {
 
     static final String METADATA = MetadataReplica.idOn(0).group();
 
@@ -44,10 +45,11 @@ record SurvivorReport(
         NavigableMap<String, OfflineLog.Summary> logs = new TreeMap<>();
         NavigableSet<String> damaged = new TreeSet<>();
         String metadata = "";
+        CommitEvidence commits = CommitEvidence.empty();
         for (Path replica : OfflineLog.replicasIn(directory.replicas())) {
             String group = replica.getFileName().toString();
             try (OfflineLog log = OfflineLog.open(replica)) {
-                OfflineLog.Summary summary = log.verify();
+                OfflineLog.Summary summary = log.verify(batch -> commits.add(group, batch));
                 if (summary.last().index() == 0) {
                     continue;
                 }
@@ -67,7 +69,7 @@ record SurvivorReport(
         try (var quarantined = Files.newDirectoryStream(directory.replicas(), "*" + Disk.QUARANTINE_SUFFIX)) {
             quarantined.forEach(path -> damaged.add(path.getFileName().toString()));
         }
-        return new SurvivorReport(directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged);
+        return new SurvivorReport(directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged, commits);
     }
 
     /** Returns the summary of a log that is in {@link #logs}. */

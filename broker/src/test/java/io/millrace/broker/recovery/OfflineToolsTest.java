@@ -1,4 +1,11 @@
 package io.millrace.broker.recovery;
+import io.millrace.protocol.TopicName;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredTransaction.Status;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -160,6 +167,7 @@ class OfflineToolsTest {
     @Test
     void interruptedRecoveryBlocksTheBrokerUntilItIsRepeated() throws IOException {
         append(replica(1, "unknown-0~99"), 1, batch("precious").build());
+        append(replica(1, ORDERS), 1, batch("open").transactional(7, (short) 0, 0).build());
         String command = confirmed(recover(1, "--all --offset-gap 100"));
         Path obstacle = Files.createDirectory(data(1).resolve("broker.json.tmp"));
         assertThat(run(1, command)).contains("cannot write");
@@ -169,7 +177,7 @@ class OfflineToolsTest {
         run(0, command);
         assertThat(run(0, command)).contains("already recovered");
         assertThat(run(0, "log verify " + data(1)))
-                .contains("3 records, end offset 103", "last entry 100000000 ")
+                .contains("5 records, end offset 105", "last entry 100000000 ")
                 .doesNotContain("unknown");
         assertThat(files().values())
                 .anyMatch(content -> content.contains("precious"))
@@ -207,6 +215,55 @@ class OfflineToolsTest {
                 .containsOnlyOnce("unless they were uploaded")
                 .contains("topic restore --as events-restored --from REMOTE_STORAGE_URL/old/events/8-" + uuid)
                 .doesNotContain("orders-restored");
+    }
+
+    /** Producer 7 has an open transaction in epoch 4. A commit marker of its next transaction follows the recovery. */
+    @ParameterizedTest(name = "{0}")
+    @CsvSource({
+        "lost abort marker,            KEEP,  COMPLETE_ABORT,  4, 5,      , ABORT",
+        "lost commit marker,           RESET, COMPLETE_COMMIT, 4, 5,      , COMMIT",
+        "marker still to come,         KEEP,  PREPARE_COMMIT,  4, 5,      , OPEN",
+        "commit of a later epoch,      KEEP,  PREPARE_COMMIT,  5, 6,      , ABORT",
+        "commit in a shared epoch,     KEEP,  COMPLETE_COMMIT, 4, 4,      , ABORT",
+        "decision of a deposed leader, RESET, PREPARE_COMMIT,  4, 5,      , ABORT",
+        "reversed decision,            RESET, PREPARE_COMMIT,  4, 5, false, ABORT",
+        "confirmed decision,           RESET, PREPARE_COMMIT,  4, 5, true,  COMMIT",
+        "empty commit of that leader,  RESET, ONGOING,         4, 5,      , ABORT"
+    })
+    void openTransactionIsCommittedOnlyWithProof(
+            String name, RecoveryPlan.Action coordinator, Status status, int endedEpoch, short markerEpoch,
+            @Nullable Boolean otherMarker, TransactionOutcomes.Outcome expected) throws IOException {
+        var create = new MetadataCommand.CreateTopic(
+                1, TopicName.TRANSACTIONS, UUID.randomUUID(), 1, List.of(List.of(2)), new TreeMap<>(), "");
+        try (SegmentedLog log = open(replica(1, SurvivorReport.METADATA), OffsetReader.withoutOffsets())) {
+            log.append(List.of(new Entry(8, 1, EntryType.DATA, MetadataCodec.encode(create))));
+        }
+        var record = StoredTransactionRecord.newBuilder();
+        record.getSnapshotBuilder().getProducerBuilder().setId(7).setEpoch(markerEpoch);
+        var transaction = record.getSnapshotBuilder().getTransactionBuilder();
+        transaction.setStatus(status).setNumber(2).getProducerBuilder().setId(7).setEpoch(markerEpoch);
+        var ended = record.getSnapshotBuilder().getLastEndedBuilder();
+        ended.setOutcome(status == Status.COMPLETE_ABORT ? Outcome.ABORTED_BY_CLIENT : Outcome.COMMITTED);
+        ended.getProducerBuilder().setId(7).setEpoch(endedEpoch);
+        RecordBatchBuilder state = batch("a malformed record");
+        state.tryAppend(1, Bytes.utf8("id"), Bytes.wrap(record.build().toByteArray()), List.of());
+        append(replica(2, "__transactions-0~8"), 1, state.build());
+        if (otherMarker != null) {
+            append(replica(1, "other-0~9"), 1, new TransactionMarker(7, markerEpoch, 2, otherMarker).toBatch(1));
+        }
+        Path orders = replica(1, ORDERS);
+        append(orders, 1, batch("pending").transactional(7, (short) 4, 0).build());
+
+        run(0, recover(2, "--write-report " + root.resolve("report")));
+        String chosen = coordinator == RecoveryPlan.Action.RESET ? "orders,__transactions" : "orders";
+        assertThat(run(0, confirmed(recover(1, "--partition " + chosen + " --reports " + root.resolve("report")))))
+                .as(name)
+                .containsPattern(expected + " +orders:0 offsets 3 to 3");
+
+        String dump = "log dump --format value " + orders;
+        assertThat(run(0, dump).contains("pending")).isEqualTo(expected == TransactionOutcomes.Outcome.COMMIT);
+        append(orders, 2_000_000, new TransactionMarker(7, (short) 6, 3, true).toBatch(1));
+        assertThat(run(0, dump).contains("pending")).isEqualTo(expected != TransactionOutcomes.Outcome.ABORT);
     }
 
     @Test
@@ -287,12 +344,12 @@ class OfflineToolsTest {
         return "recover --data-dir " + data(id) + " " + options;
     }
 
-    private static String confirmed(String command) {
+    static String confirmed(String command) {
         String plan = run(0, command).strip();
         return command + plan.substring(plan.lastIndexOf(" --confirm"));
     }
 
-    private static String run(int exitCode, String command) {
+    static String run(int exitCode, String command) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         PrintStream out = new PrintStream(bytes, true, UTF_8);
         assertThat(OfflineTools.run(out, out, command.split(" ", -1)))

@@ -1,0 +1,90 @@
+package io.millrace.broker.recovery;
+import java.io.IOException;
+import java.util.Optional;
+import io.millrace.coordinator.transaction.state.TransactionTable;
+import java.util.TreeMap;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.NavigableMap;
+import io.millrace.protocol.TopicName;
+import java.util.Objects;
+import io.millrace.protocol.record.RecordBatch;
+
+import io.millrace.coordinator.format.StoredEndedTransaction;
+import io.millrace.coordinator.format.StoredProducer;
+import io.millrace.coordinator.format.StoredTransaction;
+
+import io.millrace.coordinator.format.StoredTransactionalId;
+
+
+/**
+ * What one survivor's logs say about each producer's last commit. Missing evidence can only cause an abort.
+ *
+ * @param decisions from the transaction coordinators' logs, by producer id
+ * @param markers from all other logs, by producer id
+ */
+record CommitEvidence(NavigableMap<Long, Decision> decisions, NavigableMap<Long, Marker> markers) {
+    private static final int PRODUCERS_MAX = 100_000;
+
+    /** A commit marker. It proves that a majority had stored the decision. */
+    record Marker(int epoch, long number) {}
+
+    /**
+     * A decision to commit the only transaction of an epoch. The lost replicas may have replaced it with an abort,
+     * unless a marker was written. Batches have no transaction number, so a shared epoch does not identify them.
+     *
+     * @param group the name of the coordinator's log
+     * @param epoch the epoch of the transaction's records
+     * @param completed whether all markers were written
+     */
+    record Decision(String group, int epoch, Marker marker, boolean completed) {}
+
+    static CommitEvidence empty() {
+        return new CommitEvidence(new TreeMap<>(), new TreeMap<>());
+    }
+
+    /** Adds the next batch of a log. */
+    void add(String group, RecordBatch batch) {
+        if (group.startsWith(TopicName.TRANSACTIONS + "-")) {
+            batch.records().forEach(record -> snapshotIn(record).ifPresent(state -> addDecision(group, state)));
+        } else if (batch.isControl() && batch.recordCount() == 1) {
+            TransactionMarker marker = TransactionMarker.of(batch);
+            Marker known = markers.getOrDefault(marker.producerId(), new Marker(0, 0));
+            if (marker.commit() && marker.transactionNumber() > known.number()) {
+                put(markers, marker.producerId(), new Marker(marker.epoch(), marker.transactionNumber()));
+            }
+        }
+    }
+
+    private static Optional<StoredTransactionalId> snapshotIn(StoredRecord record) {
+        try {
+            Bytes value = Objects.requireNonNullElse(record.value(), Bytes.EMPTY);
+            return TransactionTable.RECORDS.decode("", value).map(it -> it.value().getSnapshot());
+        } catch (IOException | RuntimeException malformed) {
+            return Optional.empty();
+        }
+    }
+
+    private void addDecision(String group, StoredTransactionalId state) {
+        StoredEndedTransaction ended = state.getLastEnded();
+        StoredProducer writer = ended.getProducer();
+        StoredTransaction transaction = state.getTransaction();
+        Marker marker = new Marker(transaction.getProducer().getEpoch(), transaction.getNumber());
+        // The two describe different transactions after an empty one has ended, or the next one has opened.
+        boolean isSame = transaction.getProducer().getId() == writer.getId()
+                && marker.epoch() == writer.getEpoch() + 1
+                && transaction.getStatus() != StoredTransaction.Status.ONGOING;
+        if (isSame && ended.getOutcome() == StoredEndedTransaction.Outcome.COMMITTED && !state.getDamaged()) {
+            boolean completed = transaction.getStatus() != StoredTransaction.Status.PREPARE_COMMIT;
+            put(decisions, writer.getId(), new Decision(group, writer.getEpoch(), marker, completed));
+        }
+    }
+
+    private static <V> void put(NavigableMap<Long, V> byProducer, long producerId, V value) {
+        byProducer.put(producerId, value);
+        if (byProducer.size() > PRODUCERS_MAX) {
+            byProducer.pollFirstEntry();
+        }
+    }
+}
