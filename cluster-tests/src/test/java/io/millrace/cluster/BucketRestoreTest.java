@@ -54,6 +54,9 @@ class BucketRestoreTest {
                         directory, 3, id -> "millrace.remote-storage.url = \"" + s3.url("history") + "\"")) {
             cluster.addEnvironment(s3.environment());
             startWithoutTheStoreOnOneBroker(cluster); writeAndUpload(cluster);
+            output(cluster.run("backup", "create", "--to", s3.url("backup")));
+            assertThat(output(cluster.run("backup", "verify", "--from", s3.url("backup"))).replace(",", ""))
+                    .contains(TOPIC + ": " + written.size() + " records", "is intact");
             for (int id : BROKERS) {
                 cluster.killAndWipe(id);
             }

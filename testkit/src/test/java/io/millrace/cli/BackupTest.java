@@ -1,4 +1,17 @@
 package io.millrace.cli;
+import java.util.function.Consumer;
+import io.millrace.protocol.v1.StateEntry;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.Objects;
+import java.util.concurrent.Semaphore;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.apache.kafka.common.security.plain.PlainLoginModule;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.TopicPartition;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -89,8 +102,8 @@ class BackupTest {
             producer.beginTransaction();
             producer.send(record("log", "aborted")).join();
             send(from, ProducerRecord.of("log", Bytes.utf8("tombstone"), null));
-            assertThat(cli(source, 1, "backup create --transaction-wait 1ms --to " + directory))
-                    .contains("still open at offset 2");
+            assertThat(cli(source, 1, "backup create --allow-partial-transactions --transaction-wait 1ms --to " + directory))
+.contains("still open at offset 2");
             assertThat(restore(1, "--topic log")).contains("incomplete", "--point 1");
             producer.abortTransaction();
             producer.inTransaction(it -> it.send(record("log", "committed")).join());
@@ -111,6 +124,149 @@ class BackupTest {
         assertThat(to.admin().describeTopic("log").configs())
                 .isEqualTo(from.admin().describeTopic("log").configs());
         assertThat(restore(1, "--topic log")).contains("already exist: log");
+    }
+
+    @Test
+    void openTransactionIsOmittedWithoutAWaitAndIsInTheNextPoint() {
+        from.admin().createTopic("ledger", 1, 1);
+        try (var slow = from.transactionalProducer("slow");
+                var fast = from.transactionalProducer("fast")) {
+            slow.initTransactions();
+            fast.initTransactions();
+            slow.beginTransaction();
+            slow.send(record("ledger", "slow")).join();
+            fast.beginTransaction();
+            fast.send(record("ledger", "aborted")).join();
+            fast.abortTransaction();
+            fast.inTransaction(it -> it.send(record("ledger", "fast")).join());
+            send(from, record("ledger", "plain"));
+            cli(source, 0, "backup create --transaction-wait 1ms --to " + directory);
+            slow.commitTransaction();
+        }
+        assertThat(cli(source, 0, "backup create --allow-partial-transactions --to " + directory)).contains("can be partial");
+
+        assertThat(restore(1, "--topic ledger --until 2100-01-01T00:00:00Z")).contains("--allow-partial-transactions");
+        restore(0, "--topic ledger --point 1");
+        assertThat(read(to, "ledger", 0)).extracting(StoredRecord::offset).containsExactly(3L, 5L);
+        to.admin().deleteTopic("ledger");
+        restore(0, "--topic ledger");
+        assertThat(read(to, "ledger", 0)).hasSize(3).isEqualTo(read(from, "ledger", 0));
+    }
+
+    @Test
+    void snapshotHasLateScheduledMessagesAndIsDiscardedAfterACommit() {
+        from.admin().createTopic("in", 1, 1);
+        send(from, record("in", "a"));
+        cli(source, 0, "consume in --group schedulers --until-end");
+        List<String> scheduled = new ArrayList<>(List.of(schedule(from)));
+        List<String> exported = new ArrayList<>();
+        // Offsets are exported during the pause.
+        assertThat(snapshot(Duration.ofSeconds(30), entry -> {
+                    entry.getScheduled().getMessagesList().forEach(it -> exported.add(it.getId()));
+                    if (entry.hasOffsets()) {
+                        scheduled.add(schedule(from));
+                    }
+                }))
+                .isTrue();
+        assertThat(exported).hasSizeGreaterThan(1).isEqualTo(scheduled);
+
+        assertThat(snapshot(Duration.ofSeconds(30), entry -> {
+                    if (entry.hasOffsets()) {
+                        snapshot(Duration.ZERO, other -> {}); // Another backup ends the pause.
+                        try (var producer = from.transactionalProducer("intruder")) {
+                            producer.inTransaction(it -> it.send(record("in", "b")).join());
+                        }
+                    }
+                }))
+                .isFalse();
+    }
+
+    private static boolean snapshot(Duration pause, Consumer<StateEntry> sink) {
+        return from.backups()
+                .exportSnapshot(pause, it -> sink.accept(assertDoesNotThrow(() -> StateEntry.parseFrom(it.toByteArray()))))
+                .isPresent();
+    }
+
+    /** Each transfer writes its key to both topics. Kafka's producer also commits its count as a group's offset. */
+    @Test
+    void everyPointBalancesUnderOverlappingTransfers() {
+        from.admin().createTopic("debits", 1, 1);
+        from.admin().createTopic("credits", 1, 1, Map.of("cleanup.policy", "compact"));
+        int points = Integer.getInteger("backup.points", 3);
+        AtomicBoolean stopped = new AtomicBoolean();
+        Semaphore transferred = new Semaphore(0);
+        Executor threads = task -> new Thread(task).start();
+        var transfers = CompletableFuture.allOf(
+                CompletableFuture.runAsync(() -> transfer(stopped), threads),
+                CompletableFuture.runAsync(() -> transferWithKafka(stopped, transferred), threads)
+                        .whenComplete((done, failure) -> transferred.release(points)));
+        try {
+            for (int point = 1; point <= points; point++) {
+                transferred.acquireUninterruptibly();
+                create();
+            }
+        } finally {
+            stopped.set(true);
+            transfers.join();
+        }
+
+        for (int point = 1; point <= points; point++) {
+            restore(0, "--topic debits --topic credits --point " + point);
+            List<String> debits = restoredKeys("debits");
+            assertThat(restoredKeys("credits")).doesNotHaveDuplicates().isEqualTo(debits);
+            assertThat(to.admin().describeGroup("tellers").partitions().get(0).committedOffset())
+                    .hasValue(debits.stream().filter(it -> it.startsWith("kafka")).count());
+            List.of("debits", "credits").forEach(to.admin()::deleteTopic);
+        }
+    }
+
+    private static List<String> restoredKeys(String topic) {
+        return read(to, topic, 0).stream().map(it -> Objects.requireNonNull(it.key()).toUtf8()).sorted().toList();
+    }
+
+    private static void transfer(AtomicBoolean stopped) {
+        try (var producer = from.transactionalProducer("teller")) {
+            producer.initTransactions();
+            for (int count = 1; !stopped.get(); count++) {
+                producer.beginTransaction();
+                producer.send(record("debits", "native" + count)).join();
+                if (count % 3 == 0) {
+                    producer.abortTransaction();
+                } else {
+                    producer.send(record("credits", "native" + count)).join();
+                    producer.commitTransaction();
+                }
+            }
+        }
+    }
+
+    @SuppressWarnings("removal") // The constructor of ConsumerGroupMetadata.
+    private static void transferWithKafka(AtomicBoolean stopped, Semaphore transferred) {
+        Map<String, Object> settings = Map.of(
+                "bootstrap.servers", source.bootstrap(),
+                "transactional.id", "kafka-teller",
+                "security.protocol", "SASL_SSL",
+                "ssl.truststore.type", "PEM",
+                "ssl.truststore.location", source.securityFiles().caFile().toString(),
+                "sasl.mechanism", "PLAIN",
+                "sasl.jaas.config", PlainLoginModule.class.getName() + " required username=admin password=\""
+                        + source.adminCredentials().password() + "\";");
+        try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            producer.initTransactions();
+            for (int count = 1; !stopped.get(); count++) {
+                producer.beginTransaction();
+                for (String topic : List.of("credits", "debits")) {
+                    var unused = producer.send(
+                            new org.apache.kafka.clients.producer.ProducerRecord<>(topic, "kafka" + count, ""));
+                    producer.flush();
+                }
+                producer.sendOffsetsToTransaction(
+                        Map.of(new TopicPartition("debits", 0), new OffsetAndMetadata(count)),
+                        new ConsumerGroupMetadata("tellers"));
+                producer.commitTransaction();
+                transferred.release();
+            }
+        }
     }
 
     @Test
@@ -224,7 +380,7 @@ class BackupTest {
         }
         create();
 
-        assertThat(restore(0, "--topic old --until 1970-01-01T00:00:01Z")).contains("--config retention.ms=86400000");
+        assertThat(restore(0, "--topic old --until 1970-01-01T00:00:01Z --allow-partial-transactions")).contains("--config retention.ms=86400000");
 
         assertThat(read(to, "old", 0)).hasSize(1);
         assertThat(to.admin().describeTopic("old").configs()).containsEntry("retention.ms", "unlimited");

@@ -1,4 +1,10 @@
 package io.millrace.testkit;
+import io.millrace.cli.MillraceCli;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.PrintStream;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import io.millrace.cli.support.Console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -64,7 +70,7 @@ class DataFixtureTest {
 
     @ParameterizedTest
     @MethodSource("levels")
-    void fixtureKeepsItsContents(int level, @TempDir Path store) throws IOException {
+    void fixtureKeepsItsContents(int level, @TempDir Path store, @TempDir Path backup) throws IOException {
         try (EmbeddedCluster cluster =
                         EmbeddedCluster.stopped(Map.of(STORE_URL, store.toUri().toString()));
                 MillraceClient client = cluster.client()) {
@@ -89,6 +95,9 @@ class DataFixtureTest {
                 assertThatThrownBy(() -> client.schemas().alterSettings("", Map.of("mode", "IMPORT"), List.of(), false))
                         .hasMessageContaining("features upgrade");
             }
+            if (level < FeatureRange.COMMIT_PAUSE) {
+                checkBackupWithoutPause(cluster, client, backup);
+            }
             checkTiering(client, level);
         }
     }
@@ -99,6 +108,16 @@ class DataFixtureTest {
             unzip(fixture(FeatureRange.TIERED_STORAGE), cluster.dataDirectory(1));
             assertThatThrownBy(() -> cluster.startBroker(1)).hasMessageContainingAll("payments is tiered", STORE_URL);
         }
+    }
+
+    private static void checkBackupWithoutPause(EmbeddedCluster cluster, MillraceClient client, Path backup) {
+        assertThatThrownBy(() -> client.backups().exportSnapshot(POLL, entry -> {}))
+                .hasMessageContaining("features upgrade");
+        var out = new ByteArrayOutputStream();
+        var environment = Map.of("XDG_CONFIG_HOME", backup.toString());
+        var console = new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
+        MillraceCli.run(console, "backup", "create", "--to", backup.toString(), "-b", cluster.bootstrap());
+        assertThat(out.toString(UTF_8)).contains("can be partial", "features upgrade", "created restore point 1");
     }
 
     private static void checkRecords(MillraceClient client) {

@@ -288,7 +288,7 @@ public final class GroupApi {
                 .setGroup(request.getGroup())
                 .setMemberId(request.getMemberId())
                 .setEpoch(request.getMemberEpoch())
-                .setRequireStable(request.getRequireStable());
+                .setRequireStable(request.getRequireStable() || request.getLinearizable());
         return groups.ask(GroupCommand.newBuilder().setFetchOffsets(fetch).build(), timeout(context))
                 .thenApply(GroupReply::getOffsets)
                 .thenApply(offsets -> {

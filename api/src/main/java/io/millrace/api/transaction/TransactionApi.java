@@ -1,4 +1,7 @@
 package io.millrace.api.transaction;
+import io.millrace.protocol.v1.PauseCommitsResponse;
+import io.millrace.protocol.v1.PauseCommitsRequest;
+import io.millrace.controller.metadata.FeatureRange;
 
 import static io.millrace.api.transaction.TransactionalProducer.checkId;
 
@@ -52,6 +55,7 @@ import java.util.concurrent.CompletionStage;
  */
 public final class TransactionApi {
     private static final int TIMEOUT_MILLIS_DEFAULT = 60_000;
+    private static final int PAUSE_MILLIS_MAX = 30_000;
 
     /** The field that an INVALID_REQUEST error names if a transaction timeout is out of range. */
     public static final String TIMEOUT_FIELD = "timeout_millis";
@@ -161,6 +165,24 @@ public final class TransactionApi {
                     return coordinators.forceAbort(id, deadline(context));
                 })
                 .thenApply(summary -> description(summary, context));
+    }
+
+    /** Implements {@code BackupService.PauseCommits}. */
+    public CompletionStage<PauseCommitsResponse> pauseCommits(PauseCommitsRequest request, RequestContext context) {
+        long millis = Integer.toUnsignedLong(request.getDurationMillis());
+        return access.asSuperUser(context, "pause-commits", Map.of("durationMillis", millis), () -> {
+            if (millis > PAUSE_MILLIS_MAX) {
+                String problem = "is " + millis + ", but must be at most " + PAUSE_MILLIS_MAX;
+                throw new ApiError.InvalidRequest("duration_millis", problem).asException();
+            } else if (topics.metadata().featureLevel() < FeatureRange.COMMIT_PAUSE) {
+                String problem = "a pause needs feature level " + FeatureRange.COMMIT_PAUSE
+                        + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'";
+                throw new ApiError.InvalidRequest("duration_millis", problem).asException();
+            }
+            return coordinators
+                    .pauseCommits((int) millis, deadline(context))
+                    .thenApply(version -> PauseCommitsResponse.newBuilder().setVersion(version).build());
+        });
     }
 
     // The steps of Kafka's protocol.

@@ -84,17 +84,35 @@ public final class BackupCommands extends CommandGroup {
                 names = "--transaction-wait",
                 converter = ConnectionOptions.DurationConverter.class,
                 paramLabel = "TIME",
-                description = "Fail if a transaction stays open this long. Default: 90s.")
+                description = "Without a commit pause, fail if a transaction stays open this long. Default: 90s.")
         private Duration transactionWait = Duration.ofSeconds(90);
+
+        @Option(
+                names = "--commit-pause",
+                converter = ConnectionOptions.DurationConverter.class,
+                paramLabel = "TIME",
+                description = "Longest pause of transaction commits, up to 30s. Default: 5s.")
+        private Duration commitPause = Duration.ofSeconds(5);
+
+        @Option(names = "--allow-partial-transactions", description = "Do not pause commits.")
+        private boolean allowPartialTransactions;
 
         Create(Console console) {
             super(console);
         }
 
         @Override
+        protected void validate() {
+            if (commitPause.compareTo(Duration.ofSeconds(30)) > 0) {
+                throw usageError("--commit-pause is " + commitPause.toMillis() + " ms, but must be at most 30s");
+            }
+        }
+
+        @Override
         void transfer(MillraceClient client, TransferProgress progress) {
             try (BackupDirectory directory = BackupDirectory.at(location)) {
-                int point = new BackupRun(client, directory, console, progress, transactionWait).run();
+                Duration pause = allowPartialTransactions ? Duration.ZERO : commitPause;
+                int point = new BackupRun(client, directory, console, progress, transactionWait, pause).run();
                 console.report("created restore point " + point + " in " + directory.url() + "; copied "
                         + progress.total() + "\n");
             } catch (IOException e) {
@@ -203,6 +221,9 @@ public final class BackupCommands extends CommandGroup {
                 description = "End each partition before its first record after a time, such as 2026-11-21T08:30:00Z.")
         private @Nullable String until;
 
+        @Option(names = "--allow-partial-transactions", description = "Accept that --until can split transactions.")
+        private boolean allowPartialTransactions;
+
         @Option(
                 names = "--replication-factor",
                 paramLabel = "N",
@@ -246,6 +267,10 @@ public final class BackupCommands extends CommandGroup {
 
             try (BackupDirectory directory = BackupDirectory.at(source.location)) {
                 RestorePoint point = source.open(directory, console);
+                if (until != null && point.transactional() && !allowPartialTransactions) {
+                    throw new CliException("the cluster used transactions, and --until can restore a part of one;"
+                            + " choose an earlier --point, or add --allow-partial-transactions");
+                }
                 List<SavedTopic> topics = names.isEmpty()
                         ? point.topics()
                         : names.stream().map(name -> find(point, name)).toList();
@@ -258,7 +283,8 @@ public final class BackupCommands extends CommandGroup {
                 if (until != null) {
                     console.warn(
                             List.of(
-                                    "--until can cut off the output of work that groups, routes and the scheduler have recorded as done"));
+                                    "--until can split transactions, and cut off the output of work that groups,"
+ + " routes and the scheduler have recorded as done"));
                 }
                 restore.run(topics, point.state(), skipSchemas ? null : point.schemas());
                 console.report("restored " + Text.count(topics.size(), "topic", "topics") + " with " + progress.total()

@@ -1,4 +1,8 @@
 package io.millrace.cli.backup;
+import io.millrace.protocol.Bytes;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.Consumer;
 
 import com.google.protobuf.CodedOutputStream;
 import io.millrace.cli.backup.Manifest.RestorePoint;
@@ -16,7 +20,7 @@ import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.OutputStream;
+
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,14 +37,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * One run of {@code backup create}. It saves the positions of all consumers first, and looks up the ends of the logs
  * afterwards. The logs therefore include the input and the output of all work that the positions record as done.
+ * If the cluster uses transactions, the group offsets and the ends are a snapshot between commits (decision 071).
  */
 final class BackupRun {
     private static final long CHECKPOINT_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final int SNAPSHOT_FEATURE_LEVEL = 2;
+    private static final int SNAPSHOT_ATTEMPTS = 5;
 
     private final MillraceClient client;
     private final BackupDirectory directory;
     private final Console console;
     private final Duration transactionWait;
+    private final Duration commitPause;
     private final PartitionCopy.Context context;
     private final List<String> warnings = new ArrayList<>();
     private final Map<UUID, SavedTopic> reusable = new LinkedHashMap<>();
@@ -54,11 +62,13 @@ final class BackupRun {
             BackupDirectory directory,
             Console console,
             TransferProgress progress,
-            Duration transactionWait) {
+            Duration transactionWait,
+            Duration commitPause) {
         this.client = client;
         this.directory = directory;
         this.console = console;
         this.transactionWait = transactionWait;
+        this.commitPause = commitPause;
         this.clusterId = client.admin().describeCluster().clusterId();
         this.context = new PartitionCopy.Context(
                 directory, progress, System::currentTimeMillis, System.currentTimeMillis(), warning -> {
@@ -79,6 +89,8 @@ final class BackupRun {
             points.add(directory.write(capture()));
             checkpoint(false);
             return pruned + points.size();
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
         }
     }
 
@@ -93,51 +105,152 @@ final class BackupRun {
     }
 
     private RestorePoint capture() throws IOException {
-        Map<String, UUID> before = new HashMap<>();
-        client.admin().listTopics(false).forEach(topic -> before.put(topic.name(), topic.uuid()));
+        if (commitPause.isZero()) {
+            return warnIfTransactional(captureWithoutPause(), "commits were not paused");
+        } else if (!exists(TopicName.TRANSACTIONS)) {
+            RestorePoint point = captureWithoutPause();
+            if (!point.transactional()) { // The first transaction can start during the run.
+                return point;
+            }
+        }
+        if (client.admin().describeFeatures().level() < SNAPSHOT_FEATURE_LEVEL) {
+            return warnIfTransactional(
+                    captureWithoutPause(), "the cluster has feature level 1; run `millrace cluster features upgrade`");
+        }
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return captureSnapshot();
+            } catch (StaleSnapshotException e) {
+                if (attempt == SNAPSHOT_ATTEMPTS) {
+                    throw new CliException("cannot capture whole transactions in " + attempt + " attempts: "
+                            + e.getMessage() + ". Alternatively, add --allow-partial-transactions");
+                }
+                console.err().println("trying again, because " + e.getMessage());
+                ClientCommand.pause("interrupted while waiting for the next attempt");
+            }
+        }
+    }
+
+    private RestorePoint warnIfTransactional(RestorePoint point, String reason) {
+        if (point.transactional()) {
+            context.warnings().accept("a transaction that committed during the backup can be partial, because " + reason);
+        }
+        return point; // It shares the list of warnings.
+    }
+
+    private RestorePoint captureWithoutPause() throws IOException {
+        List<TopicDescription> before = client.admin().listTopics(false);
         try (BackupDirectory.Output state = directory.create()) {
-            saveState(state.stream);
-            List<TopicDescription> topics = client.admin().listTopics(false);
-            topics.forEach(topic -> requireSame(topic, before.getOrDefault(topic.name(), topic.uuid())));
-            reusable.keySet()
-                    .retainAll(topics.stream().map(TopicDescription::uuid).collect(Collectors.toSet()));
+            client.backups().exportState(writerOf(state));
+            List<TopicDescription> topics = listTopicsAgain(before);
             List<List<LogBounds>> bounds =
-                    topics.stream().map(this::stableBounds).toList();
+                    topics.stream().map(topic -> boundsOf(topic, this::stableBounds)).toList();
             List<SavedTopic> saved = new ArrayList<>();
             for (TopicDescription topic : topics) {
                 saved.add(copy(topic, bounds.get(saved.size())));
             }
-            return new RestorePoint(context.startedMillis(), state.finish(), saved, warnings, saveSchemas());
+            return pointOf(state, saved);
         }
+    }
+
+    private RestorePoint captureSnapshot() throws IOException, StaleSnapshotException {
+        // Compacted topics come first, because records after the snapshot can replace those before it.
+        List<TopicDescription> before = client.admin().listTopics(false);
+        Map<String, SavedTopic> compacted = new HashMap<>();
+        for (TopicDescription topic : before) {
+            if (withoutLogs(topic).isCompacted()) {
+                compacted.put(topic.name(), copy(topic, boundsOf(topic, client.backups()::bounds)));
+            }
+        }
+        try (BackupDirectory.Output state = directory.create()) {
+            Map<TopicPartition, LogBounds> snapshot = client.backups()
+                    .exportSnapshot(commitPause, writerOf(state))
+                    .orElseThrow(() -> new StaleSnapshotException(
+                            "the pause of commits ended early; check the cluster's health, or raise --commit-pause"));
+            List<TopicDescription> topics = listTopicsAgain(before);
+            Map<TopicPartition, SavedLog> tails = new HashMap<>();
+            for (TopicDescription topic : topics) {
+                SavedTopic copied = compacted.getOrDefault(topic.name(), withoutLogs(topic));
+                for (TopicPartition partition : partitionsOf(topic)) {
+                    tails.put(partition, copyTail(partition, snapshot.get(partition), copied));
+                }
+            }
+            List<SavedTopic> saved = new ArrayList<>();
+            for (TopicDescription topic : topics) {
+                SavedTopic copied = compacted.get(topic.name());
+                if (copied == null) {
+                    copied = copy(topic, boundsOf(topic, it -> Objects.requireNonNull(snapshot.get(it))));
+                }
+                List<SavedLog> logs = copied.partitions();
+                for (TopicPartition it : partitionsOf(topic)) {
+                    logs.set(it.partition(), logs.get(it.partition()).plus(Objects.requireNonNull(tails.get(it))));
+                }
+                saved.add(copied);
+            }
+            listTopicsAgain(topics);
+            return pointOf(state, saved);
+        }
+    }
+
+    /** Copies what follows the reusable copy of a partition, up to the snapshot's high watermark. */
+    private SavedLog copyTail(TopicPartition partition, @Nullable LogBounds bounds, SavedTopic copied)
+            throws IOException, StaleSnapshotException {
+        if (bounds == null || (copied.isCompacted() && partition.partition() >= copied.partitions().size())) {
+            throw new StaleSnapshotException("topic " + partition.topic() + " was created or changed during the run");
+        }
+        long start = copied.isCompacted() ? copied.partitions().get(partition.partition()).end() : bounds.lastStable();
+        var tail = new TailCopy(
+                context,
+                partition,
+                offset -> client.backups().fetchBatches(partition, offset),
+                start,
+                bounds.highWatermark());
+        return new SavedLog(start, bounds.highWatermark(), context.startedMillis(), tail.run());
+    }
+
+    /** Fails if a topic was recreated, and forgets the copies of deleted topics. */
+    private List<TopicDescription> listTopicsAgain(List<TopicDescription> before) {
+        Map<String, UUID> uuids = before.stream().collect(Collectors.toMap(TopicDescription::name, TopicDescription::uuid));
+        List<TopicDescription> topics = client.admin().listTopics(false);
+        topics.forEach(topic -> requireSame(topic, uuids.getOrDefault(topic.name(), topic.uuid())));
+        reusable.keySet().retainAll(topics.stream().map(TopicDescription::uuid).collect(Collectors.toSet()));
+        return topics;
+    }
+
+    private RestorePoint pointOf(BackupDirectory.Output state, List<SavedTopic> topics) throws IOException {
+        return new RestorePoint(
+                context.startedMillis(), state.finish(), topics, warnings, saveSchemas(), exists(TopicName.TRANSACTIONS));
+    }
+
+    private boolean exists(String internalTopic) {
+        return client.admin().listTopics(true).stream().anyMatch(it -> it.name().equals(internalTopic));
     }
 
     /** Runs after the records are copied, so that it covers all their schema ids. */
     private @Nullable StoredFile saveSchemas() throws IOException {
-        boolean used = client.admin().listTopics(true).stream()
-                .anyMatch(it -> it.name().equals(TopicName.SCHEMAS));
-        return used ? directory.write(RegistrySnapshot.read(client.schemas())) : null;
+        return exists(TopicName.SCHEMAS) ? directory.write(RegistrySnapshot.read(client.schemas())) : null;
     }
 
-    private void saveState(OutputStream file) throws IOException {
-        CodedOutputStream out = CodedOutputStream.newInstance(file);
-        try {
-            client.backups().exportState(entry -> {
-                try {
-                    out.writeByteArrayNoTag(entry.toByteArray());
-                } catch (IOException e) {
-                    throw new UncheckedIOException(e);
-                }
-            });
-        } catch (UncheckedIOException e) {
-            throw e.getCause();
-        }
-        out.flush();
+    private static Consumer<Bytes> writerOf(BackupDirectory.Output file) {
+        CodedOutputStream out = CodedOutputStream.newInstance(file.stream);
+        return entry -> {
+            try {
+                out.writeByteArrayNoTag(entry.toByteArray());
+                out.flush();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        };
     }
 
-    private List<LogBounds> stableBounds(TopicDescription topic) {
+    private static List<TopicPartition> partitionsOf(TopicDescription topic) {
         return IntStream.range(0, topic.partitions().size())
-                .mapToObj(number -> stableBounds(new TopicPartition(topic.name(), number)))
+                .mapToObj(number -> new TopicPartition(topic.name(), number))
                 .toList();
+    }
+
+    private static List<LogBounds> boundsOf(TopicDescription topic, Function<TopicPartition, LogBounds> lookUp) {
+        return partitionsOf(topic).stream().map(lookUp).toList();
     }
 
     /** Waits for the transactions that are open now, because they hide the committed records after them. */

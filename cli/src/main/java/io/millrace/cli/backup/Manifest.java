@@ -1,4 +1,5 @@
 package io.millrace.cli.backup;
+import java.util.stream.Stream;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.protocol.record.Compression;
@@ -48,13 +49,16 @@ record Manifest(String clusterId, List<StoredFile> points, int pruned, List<Save
     /**
      * The result of a complete run. {@code state} holds length-delimited {@code StateEntry} messages, and
      * {@code schemas} a {@code RegistrySnapshot} if the cluster has used its registry.
+     *
+     * @param transactional whether the cluster has used transactions; false in the points of earlier versions
      */
     record RestorePoint(
             long startedMillis,
             StoredFile state,
             List<SavedTopic> topics,
             List<String> warnings,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredFile schemas) {}
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredFile schemas,
+            boolean transactional) {}
 
     record SavedTopic(
             String name, UUID uuid, int replicationFactor, Map<String, String> settings, List<SavedLog> partitions) {
@@ -83,7 +87,12 @@ record Manifest(String clusterId, List<StoredFile> points, int pruned, List<Save
      *
      * @param currentAtMillis the time at which the copy last had all tombstones for its records
      */
-    record SavedLog(long start, long end, long currentAtMillis, List<Chunk> chunks) {}
+    record SavedLog(long start, long end, long currentAtMillis, List<Chunk> chunks) {
+        SavedLog plus(SavedLog tail) {
+            List<Chunk> all = Stream.concat(chunks.stream(), tail.chunks.stream()).toList();
+            return new SavedLog(start, Math.max(end, tail.end), currentAtMillis, all);
+        }
+    }
 
     /**
      * A file with one or more length-delimited {@code Record} messages.

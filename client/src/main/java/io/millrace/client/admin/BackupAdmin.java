@@ -1,4 +1,7 @@
 package io.millrace.client.admin;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Map;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
@@ -33,6 +36,26 @@ public interface BackupAdmin {
      * @param sink receives each encoded {@code StateEntry} of {@code backup.proto}; the entries include credentials
      */
     void exportState(Consumer<Bytes> sink);
+
+    /**
+     * Exports the same state as {@link #exportState}, but pauses the commits of transactions while it reads the group
+     * offsets and the bounds of all partitions. These then include all commit markers of a transaction, or none. Needs
+     * feature level 2.
+     *
+     * @param pauseMax the time after which commits resume in any case, at most 30 seconds
+     * @param sink receives each encoded {@code StateEntry}
+     * @return the bounds, or empty if the pause was interrupted; then discard the entries and try again
+     */
+    Optional<Map<TopicPartition, LogBounds>> exportSnapshot(Duration pauseMax, Consumer<Bytes> sink);
+
+    /**
+     * Reads about 1 MiB of a log with a linearizable fetch, including uncommitted records and transaction markers.
+     *
+     * @param partition the partition
+     * @param offset the first offset to read
+     * @return whole, encoded record batches, whose checksums have not been verified
+     */
+    Bytes fetchBatches(TopicPartition partition, long offset);
 
     /**
      * Imports one entry. Restore the records first, and keep the order of the export.

@@ -16,6 +16,9 @@ public record FeatureRange(int min, int max) {
     /** The level that adds the schema registry (decision 070). */
     public static final int SCHEMAS = 2;
 
+    /** The level at which a backup can pause the commits of transactions (decision 071). */
+    public static final int COMMIT_PAUSE = 2;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, TIERED_STORAGE);
 

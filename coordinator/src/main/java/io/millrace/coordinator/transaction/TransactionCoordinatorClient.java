@@ -133,8 +133,26 @@ public final class TransactionCoordinatorClient {
 
     /** Commits or aborts a transaction. Succeeds when the decision is durable. */
     public CompletionStage<TransactionReply.Ended> end(String id, TransactionCommand.End end, long deadlineMillis) {
-        return send(command(id).setEnd(end), CommandKind.WRITE, TypeCase.ENDED, deadlineMillis)
+        Supplier<CompletionStage<TransactionReply>> attempt =
+                () -> send(command(id).setEnd(end), CommandKind.WRITE, TypeCase.ENDED, deadlineMillis);
+        // The coordinator rejects a paused commit when the pause ends. One repetition hides that from the client.
+        return attempt.get()
+                .exceptionallyCompose(thrown -> ApiException.unwrap(thrown) instanceof ApiException known
+                                && known.error() instanceof ApiError.ConcurrentTransactions
+                        ? attempt.get()
+                        : CompletableFuture.failedFuture(thrown))
                 .thenApply(TransactionReply::getEnded);
+    }
+
+    /** Pauses or resumes commits in all coordinators. Returns the version that {@code backup.proto} describes. */
+    public CompletionStage<String> pauseCommits(int durationMillis, long deadlineMillis) {
+        var command = command("").setPauseCommitsMillis(durationMillis).build();
+        return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
+                .mapToObj(partition -> send(topic, partition, command, CommandKind.READ, deadlineMillis)
+                        .thenApply(reply -> expect(TypeCase.COMMIT_VERSION, reply).getCommitVersion()))
+                .reduce((first, second) -> first.thenCombine(
+                        second, (some, more) -> some.isEmpty() || more.isEmpty() ? "" : some + " " + more))
+                .orElseThrow());
     }
 
     /** Aborts the open transaction of an id for an operator, or resets an id whose state is damaged. */

@@ -1,4 +1,6 @@
 package io.millrace.broker.listener.grpc;
+import io.millrace.protocol.v1.PauseCommitsResponse;
+import io.millrace.protocol.v1.PauseCommitsRequest;
 
 import akka.grpc.javadsl.Metadata;
 import io.millrace.api.Apis;
@@ -51,5 +53,10 @@ final class BackupGrpcService implements BackupServicePowerApi {
     @Override
     public CompletionStage<ImportStateResponse> importScheduledMessages(ScheduledBackup request, Metadata metadata) {
         return apis.scheduler().importScheduledMessages(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<PauseCommitsResponse> pauseCommits(PauseCommitsRequest request, Metadata metadata) {
+        return apis.transactions().pauseCommits(request, CallContexts.of(metadata));
     }
 }

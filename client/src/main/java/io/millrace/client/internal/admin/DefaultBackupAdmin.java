@@ -1,4 +1,16 @@
 package io.millrace.client.internal.admin;
+import io.millrace.client.consumer.FetchOptions;
+import java.util.concurrent.CompletableFuture;
+import java.time.Duration;
+import java.util.stream.IntStream;
+import java.util.List;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.v1.PauseCommitsRequest;
+import java.util.Map;
+import io.millrace.protocol.TopicName;
+import java.util.HashMap;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.Isolation;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.grpc.MethodDescriptor;
@@ -38,21 +50,86 @@ public final class DefaultBackupAdmin implements BackupAdmin {
 
     @Override
     public LogBounds bounds(TopicPartition partition) {
-        var offsets = call(
-                MessageServiceGrpc.getListOffsetsMethod(),
-                ListOffsetsRequest.newBuilder()
-                        .setTopic(partition.topic())
-                        .setPartition(partition.partition())
-                        .setLinearizable(true)
-                        .build());
-        return new LogBounds(offsets.getEarliest(), offsets.getLastStableOffset(), offsets.getLatest());
+        return Futures.await(lookUpBounds(partition));
+    }
+
+    private CompletableFuture<LogBounds> lookUpBounds(TopicPartition partition) {
+        var request = ListOffsetsRequest.newBuilder()
+                .setTopic(partition.topic())
+                .setPartition(partition.partition())
+                .setLinearizable(true);
+        return caller.read(MessageServiceGrpc.getListOffsetsMethod(), request.build())
+                .thenApply(it -> new LogBounds(it.getEarliest(), it.getLastStableOffset(), it.getLatest()));
+    }
+
+    @Override
+    public Bytes fetchBatches(TopicPartition partition, long offset) {
+        var request = FetchRequest.newBuilder()
+                .setTopic(partition.topic())
+                .setPartition(partition.partition())
+                .setOffset(offset)
+                .setMaxBytes(FetchOptions.DEFAULT.bytesMax())
+                .setFormat(FetchRequest.Format.RECORD_BATCHES)
+                .setIsolation(Isolation.READ_UNCOMMITTED)
+                .setLinearizable(true);
+        return ByteStrings.toBytes(call(MessageServiceGrpc.getFetchMethod(), request.build()).getRecordBatches());
+    }
+
+    @Override
+    public Optional<Map<TopicPartition, LogBounds>> exportSnapshot(Duration pauseMax, Consumer<Bytes> sink) {
+        StateExporter exporter = new StateExporter(caller, encoding(sink));
+        exporter.exportAllButOffsets();
+        exportQuotas(encoding(sink));
+        // A rehearsal wakes quiesced partitions, and avoids a useless pause if something is unavailable.
+        allBounds(exporter);
+        pauseCommits(Duration.ZERO);
+
+        Map<TopicPartition, LogBounds> bounds;
+        String before;
+        String after;
+        try {
+            before = pauseCommits(pauseMax);
+            if (before.isEmpty()) {
+                return Optional.empty();
+            }
+            exporter.exportOffsets();
+            exporter.exportNewScheduled();
+            bounds = allBounds(exporter);
+        } finally {
+            after = pauseCommits(Duration.ZERO);
+        }
+        return before.equals(after) ? Optional.of(bounds) : Optional.empty();
+    }
+
+    private String pauseCommits(Duration duration) {
+        var request = PauseCommitsRequest.newBuilder().setDurationMillis(Math.toIntExact(duration.toMillis()));
+        return call(BackupServiceGrpc.getPauseCommitsMethod(), request.build()).getVersion();
+    }
+
+    private Map<TopicPartition, LogBounds> allBounds(StateExporter exporter) {
+        List<TopicPartition> partitions = exporter.topics().stream()
+                .filter(topic -> !TopicName.isInternal(topic.getName()))
+                .flatMap(topic -> IntStream.range(0, topic.getPartitionsCount())
+                        .mapToObj(number -> new TopicPartition(topic.getName(), number)))
+                .toList();
+        Map<TopicPartition, LogBounds> bounds = new HashMap<>();
+        StateExporter.readAll(partitions, this::lookUpBounds, bounds::put);
+        return bounds;
     }
 
     @Override
     public void exportState(Consumer<Bytes> sink) {
-        Consumer<StateEntry.Builder> entries =
-                entry -> sink.accept(Bytes.wrap(entry.build().toByteArray()));
-        new StateExporter(caller, entries).run();
+        StateExporter exporter = new StateExporter(caller, encoding(sink));
+        exporter.exportOffsets();
+        exporter.exportAllButOffsets();
+        exportQuotas(encoding(sink));
+    }
+
+    private static Consumer<StateEntry.Builder> encoding(Consumer<Bytes> sink) {
+        return entry -> sink.accept(Bytes.wrap(entry.build().toByteArray()));
+    }
+
+    private void exportQuotas(Consumer<StateEntry.Builder> entries) {
         security.listQuotas()
                 .forEach((principal, quota) -> entries.accept(StateEntry.newBuilder()
                         .setQuota(AlterQuotaRequest.newBuilder()

@@ -1,4 +1,6 @@
 package io.millrace.client.internal.admin;
+import java.util.function.Function;
+import java.util.function.BiConsumer;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.common.ErrorCode;
@@ -43,51 +45,63 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** One export of a cluster's state. Not thread-safe. */
+/**
+ * One export of a cluster's state. Scheduled messages must be exported after all positions, because a consumer's output
+ * can be a scheduled message. Not thread-safe.
+ */
 final class StateExporter {
     private static final int OFFSETS_PER_ENTRY = 100;
     private static final int ELEMENTS_PER_PAGE = 1_000;
     private static final int PAYLOAD_READS_MAX = 32;
+    private static final int LOOKUPS_MAX = 64;
     private static final int PAYLOAD_BYTES_PER_ENTRY = 256 << 10;
 
     private final RetryingCaller caller;
     private final Consumer<StateEntry.Builder> sink;
+    private final Map<String, String> lastScheduledIds = new HashMap<>();
 
     StateExporter(RetryingCaller caller, Consumer<StateEntry.Builder> sink) {
         this.caller = caller;
         this.sink = sink;
     }
 
-    /** Exports positions before scheduled messages, because a consumer's output can be a scheduled message. */
-    void run() {
-        read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance())
-                .getGroupsList()
-                .forEach(group -> exportOffsets(group.getGroup()));
+    void exportAllButOffsets() {
         read(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
                 .getGroupsList()
                 .forEach(group -> exportShareGroup(group.getGroup()));
         read(RouteServiceGrpc.getListRoutesMethod(), ListRoutesRequest.getDefaultInstance())
                 .getRoutesList()
                 .forEach(route -> exportRoute(route.getName()));
-        List<String> topics = read(
-                        AdminServiceGrpc.getListTopicsMethod(),
-                        ListTopicsRequest.newBuilder().setIncludeInternal(true).build())
-                .getTopicsList()
-                .stream()
-                .map(Topic::getName)
-                .toList();
-        if (topics.contains(TopicName.SCHEDULER)) {
-            topics.stream().filter(topic -> !TopicName.isInternal(topic)).forEach(this::exportScheduled);
-        }
+        exportNewScheduled();
         unless(
                         ErrorCode.SECURITY_DISABLED,
                         caller.read(SecurityServiceGrpc.getListAclsMethod(), ListAclsRequest.getDefaultInstance()))
                 .ifPresent(acls -> exportAccess(acls.getAclsList()));
     }
 
-    private void exportOffsets(String group) {
-        var request = FetchOffsetsRequest.newBuilder().setGroup(group).build();
-        inPages(read(GroupServiceGrpc.getFetchOffsetsMethod(), request).getOffsetsList(), OFFSETS_PER_ENTRY, page -> {
+    List<Topic> topics() {
+        var request = ListTopicsRequest.newBuilder().setIncludeInternal(true).build();
+        return read(AdminServiceGrpc.getListTopicsMethod(), request).getTopicsList();
+    }
+
+    /** Exports the scheduled messages that were added since the previous call. */
+    void exportNewScheduled() {
+        List<String> topics = topics().stream().map(Topic::getName).toList();
+        if (topics.contains(TopicName.SCHEDULER)) {
+            topics.stream().filter(topic -> !TopicName.isInternal(topic)).forEach(this::exportScheduled);
+        }
+    }
+
+    void exportOffsets() {
+        var request = FetchOffsetsRequest.newBuilder().setLinearizable(true);
+        readAll(
+                read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()).getGroupsList(),
+                group -> caller.read(GroupServiceGrpc.getFetchOffsetsMethod(), request.setGroup(group.getGroup()).build()),
+                (group, response) -> exportOffsets(group.getGroup(), response.getOffsetsList()));
+    }
+
+    private void exportOffsets(String group, List<CommittedOffset> offsets) {
+        inPages(offsets, OFFSETS_PER_ENTRY, page -> {
             var commit = CommitOffsetsRequest.newBuilder().setGroup(group);
             for (CommittedOffset offset : page) {
                 commit.addOffsetsBuilder()
@@ -136,8 +150,13 @@ final class StateExporter {
     /** The listing starts with the oldest message, so the first page's total bounds it while new messages arrive. */
     private void exportScheduled(String topic) {
         var request = ListScheduledMessagesRequest.newBuilder().setTopic(topic).setPageSize(ELEMENTS_PER_PAGE);
-        sink.accept(StateEntry.newBuilder()
+        String lastId = lastScheduledIds.putIfAbsent(topic, "");
+        if (lastId == null) {
+            sink.accept(StateEntry.newBuilder()
                 .setScheduled(ScheduledBackup.newBuilder().setTopic(topic)));
+        } else {
+            request.setPageToken(lastId); // A page token is the id of the last message, and ids only grow.
+        }
         long remaining = Long.MAX_VALUE;
         do {
             var page = read(SchedulerServiceGrpc.getListScheduledMessagesMethod(), request.build());
@@ -149,6 +168,7 @@ final class StateExporter {
                     page.getMessagesList(),
                     Math.max(1, Math.min(PAYLOAD_READS_MAX, PAYLOAD_BYTES_PER_ENTRY / largest)),
                     this::exportPayloads);
+            page.getMessagesList().forEach(message -> lastScheduledIds.put(topic, message.getId()));
             request.setPageToken(page.getNextPageToken());
         } while (remaining > 0 && !request.getPageToken().isEmpty());
     }
@@ -213,6 +233,14 @@ final class StateExporter {
                 request.setAfter(user.getName());
             }
         } while (!users.isEmpty());
+    }
+
+    /** Looks up several keys at a time, and reports the results in order. */
+    static <K, V> void readAll(List<K> keys, Function<K, CompletableFuture<V>> lookUp, BiConsumer<K, V> results) {
+        inPages(keys, LOOKUPS_MAX, page -> {
+            var responses = page.stream().map(lookUp).toList().iterator();
+            page.forEach(key -> results.accept(key, Futures.await(responses.next())));
+        });
     }
 
     private static <T> void inPages(List<T> all, int pageSize, Consumer<List<T>> action) {

@@ -107,6 +107,7 @@ public final class TransactionStateMachine
     private final Map<String, Unmarked> unmarked = new HashMap<>();
 
     private final DelayedRequests delayed = new DelayedRequests();
+    private final CommitPause pause;
     private boolean resumed;
     private volatile Load load = new Load(0, 0);
 
@@ -132,6 +133,7 @@ public final class TransactionStateMachine
         this.brokerId = brokerId;
         this.nowMillis = nowMillis;
         this.wallOffsetMillis = wallMillis - nowMillis;
+        this.pause = new CommitPause(brokerId + "/" + wallMillis + "/" + nowMillis);
     }
 
     /** Returns the transactions in progress after the latest event. Thread-safe. */
@@ -185,6 +187,7 @@ public final class TransactionStateMachine
                         TransactionReply.newBuilder().setChecked(table.statusesOf(command.getCheckParticipations()));
                 yield confirmed("orphan-check", reply.build()); // a barrier needs a key, but changes no id
             }
+            case PAUSE_COMMITS_MILLIS -> confirmed("commit-pause", pauseCommits(command.getPauseCommitsMillis()));
             case TYPE_NOT_SET -> rejected(CommonMessages.UNKNOWN_COMMAND);
         };
     }
@@ -332,6 +335,10 @@ public final class TransactionStateMachine
             } else if (outcome == Outcome.ABORTED_BY_FENCING || end.getCommit() != (outcome == Outcome.COMMITTED)) {
                 return rejectEnded(id, outcome);
             }
+        } else if (end.getCommit() && pause.isActive(nowMillis)) {
+            TransactionReply retry = rejected(new ApiError.ConcurrentTransactions(id));
+            deferral = delayed.add(CommitPause.WAITING_COMMITS, OnFailover.REPEAT, nowMillis, () -> retry);
+            return retry;
         }
         var ended = TransactionReply.Ended.newBuilder();
         if (state.isOwnedBy(producer)) {
@@ -386,6 +393,9 @@ public final class TransactionStateMachine
         ProducerIdentity sender = ProducerIdentity.of(decided.getProducer());
         var marker =
                 new TransactionMarker(sender.producerId(), sender.epoch(), decided.getNumber(), state.isCommitting());
+        if (marker.commit()) {
+            pause.onCommitStarted();
+        }
         String tenant = state.owner().principal();
         Participants all = state.participants();
         all.partitions().forEach(key -> effects.add(new TransactionEffect.PartitionMarker(id, key, marker, tenant)));
@@ -414,11 +424,25 @@ public final class TransactionStateMachine
         if (rest != null && rest.partitions().isEmpty() && rest.groups().isEmpty()) {
             unmarked.remove(id);
             store(id, state.completed());
-            for (DelayedRequests.Waiter waiter : delayed.take(id, nowMillis)) {
-                completions.add(new StateChange.Completion<>(
-                        waiter.key(), waiter.resume().get()));
+            if (rest.marker().commit()) {
+                pause.onCommitCompleted(nowMillis).ifPresent(completions::add);
             }
+            resumeWaiters(id);
         }
+    }
+
+    private void resumeWaiters(String id) {
+        for (DelayedRequests.Waiter waiter : delayed.take(id, nowMillis)) {
+            completions.add(new StateChange.Completion<>(waiter.key(), waiter.resume().get()));
+        }
+    }
+
+    private TransactionReply pauseCommits(int durationMillis) {
+        deferral = pause.set(durationMillis, nowMillis);
+        if (durationMillis == 0) {
+            resumeWaiters(CommitPause.WAITING_COMMITS);
+        }
+        return pause.version();
     }
 
     /** Defers a request until the markers are committed, and returns its reply in case that takes too long. */

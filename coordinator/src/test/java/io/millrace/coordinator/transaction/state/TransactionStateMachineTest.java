@@ -723,4 +723,55 @@ class TransactionStateMachineTest {
 
         assertThat(ids.all()).hasSize(50_000).doesNotContainKey("id0");
     }
+
+    @Test
+    void pauseDelaysCommitsUntilItIsEnded() {
+        open();
+        String version = pause(1_000);
+        assertThat(end(0, true)).isEqualTo(CONCURRENT);
+        Object commit = waitKey();
+        assertThat(markers).isEmpty();
+
+        int written = log.size();
+        assertThat(pause(0)).isNotEmpty().isEqualTo(version);
+        assertThat(log).as("a barrier confirms the leadership").hasSize(written + 1);
+        assertThat(completed).containsEntry(commit, CONCURRENT);
+        assertThat(end(0, true)).isEqualTo(next(1));
+    }
+
+    @Test
+    void pauseAllowsWritesAndAborts() {
+        open();
+        String version = pause(1_000);
+        assertThat(add(0, B)).isEqualTo(added(1));
+        assertThat(end(0, false)).isEqualTo(next(1));
+        assertThat(pause(0)).isEqualTo(version);
+    }
+
+    @Test
+    void pauseWaitsForTheMarkersOfAnEarlierCoordinator() {
+        open();
+        end(0, true);
+        failOver(0);
+        assertThat(pause(1_000)).isEmpty();
+        Object request = waitKey();
+        writeMarkers();
+        assertThat(Objects.requireNonNull(completed.get(request)).getCommitVersion()).isNotEmpty().isEqualTo(pause(0));
+    }
+
+    @Test
+    void pauseThatExpiresOrFailsOverChangesTheVersion() {
+        open();
+        String version = pause(1_000);
+        advance(1_000);
+        assertThat(end(0, true)).isEqualTo(next(1));
+        writeMarkers();
+        assertThat(pause(0)).isNotEqualTo(version);
+        failOver(0);
+        assertThat(pause(0)).isNotEqualTo(version);
+    }
+
+    private String pause(int millis) {
+        return send(TransactionCommand.newBuilder().setPauseCommitsMillis(millis).build()).getCommitVersion();
+    }
 }
