@@ -101,10 +101,12 @@ final class UpgradedCluster {
     /** Raises the level, uses a schema, and tiers a topic until its oldest records are only in the store. */
     void useLevel2(String topic) throws Exception {
         expect(0, "the feature level is now 2", "cluster features upgrade");
-        client.admin().alterTopic(
-                topic,
-                Map.of("remote.storage.enable", "true", "remote.upload.interval.ms", "1000", "local.retention.ms", "1"),
-                List.of());
+        Map<String, String> tiered = Map.of(
+                "remote.storage.enable", "true",
+                "remote.upload.interval.ms", "1000",
+                "local.retention.ms", "1",
+                "segment.ms", "2000");
+        client.admin().alterTopic(topic, tiered, List.of());
         expect(0, "", "schema register payments-value", schemaFile());
         client.admin().createTopic("payments", 1, 3, Map.of("value.schema.validation", "payload"));
         expect(0, "", "produce payments --schema payments-value --file", brokers.write("{\"amount\": 250}\n"));
