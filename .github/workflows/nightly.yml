@@ -25,10 +25,20 @@ jobs:
             command: >-
               micromamba create -q -y -p /opt/seaweedfs -c conda-forge seaweedfs && PATH=$PATH:/opt/seaweedfs/bin
               bin/chaos --seconds 1200 --rate 100 --consumers 3 --kafka --transactions --queues --tiered
+          - name: upgrade
+            command: .ci/upgrade
+          - name: racks
+            command: apt-get install -y -qq iproute2 && .ci/racks
+            options: --privileged
+          - name: containers
+            command: >-
+              mvn -B -Dquick -DskipTests package && .ci/image && .ci/deploy --start compose && .ci/deploy --start helm
+            options: --privileged
           - name: fuzz
             command: .ci/fuzz 300
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.name }}
       command: ${{ matrix.command }}
+      container-options: ${{ matrix.options || '' }}
       timeout-minutes: 180

@@ -11,6 +11,10 @@ on:
       command:
         type: string
         required: true
+      container-options:
+        description: Checks that create namespaces need --privileged
+        type: string
+        default: ""
       timeout-minutes:
         type: number
         default: 60
@@ -24,13 +28,15 @@ jobs:
     timeout-minutes: ${{ inputs.timeout-minutes }}
     container:
       image: buildpack-deps:bookworm # the scripts download Chromium, promtool and sarama from Debian
-      options: --init --shm-size 1g # without an init process, a killed broker stays a zombie
+      # Without an init process, a killed broker stays a zombie.
+      options: --init --shm-size 1g ${{ inputs.container-options }}
     env:
       LANG: C.UTF-8
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0 # .ci/upgrade builds earlier commits
       - name: Install the JDK and Maven
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends openjdk-17-jdk maven
       - name: Let the scripts read the commit hash
