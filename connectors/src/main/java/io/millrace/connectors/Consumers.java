@@ -3,6 +3,7 @@ package io.millrace.connectors;
 import akka.NotUsed;
 import akka.japi.Pair;
 import akka.stream.javadsl.Source;
+import io.millrace.client.consumer.RecordDeserializationException;
 import io.millrace.client.consumer.TypedRecord;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.protocol.TopicPartition;
