@@ -120,10 +120,14 @@ class QueueApiTest extends SingleBrokerTestBase {
         long hour = 3_600_000;
         Record[] batch = LongStream.of(5, 3, 1)
                 .map(hours -> System.currentTimeMillis() - hours * hour)
-                .mapToObj(time -> value("x").toBuilder().setTimestampMillis(time).build())
+                .mapToObj(
+                        time -> value("x").toBuilder().setTimestampMillis(time).build())
                 .toArray(Record[]::new);
         messages.produce(records(topic, 0, batch));
-        var request = DescribeShareGroupRequest.newBuilder().setGroup(topic).setIncludeOldestAge(true).build();
+        var request = DescribeShareGroupRequest.newBuilder()
+                .setGroup(topic)
+                .setIncludeOldestAge(true)
+                .build();
         Worker worker = new Worker(topic, "");
         worker.receive(3);
 

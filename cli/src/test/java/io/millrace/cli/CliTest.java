@@ -1,5 +1,4 @@
 package io.millrace.cli;
-import java.util.concurrent.atomic.AtomicInteger;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -33,6 +32,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -577,7 +577,8 @@ class CliTest {
     }
 
     @Test
-    void waitReadyPrintsTheUnmetConditionsOnlyIfItGivesUp() throws IOException { AtomicInteger requests = new AtomicInteger();
+    void waitReadyPrintsTheUnmetConditionsOnlyIfItGivesUp() throws IOException {
+        AtomicInteger requests = new AtomicInteger();
         HttpServer http = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         http.createContext("/ready", exchange -> {
             byte[] body =
@@ -596,8 +597,9 @@ class CliTest {
             assertThat(result.status()).isEqualTo(1);
             assertThat(result.out()).endsWith("broker 1: not ready yet: this, that\n");
 
-result = run("wait-ready", "--broker", "1,127.0.0.1:" + http.getAddress().getPort());
-assertThat(result.out()).hasLineCount(1).endsWith("broker 1: ready\n");
+            result = run(
+                    "wait-ready", "--broker", "1,127.0.0.1:" + http.getAddress().getPort());
+            assertThat(result.out()).hasLineCount(1).endsWith("broker 1: ready\n");
         } finally {
             http.stop(0);
         }

@@ -53,9 +53,11 @@ class BucketRestoreTest {
                 ProcessCluster cluster = new ProcessCluster(
                         directory, 3, id -> "millrace.remote-storage.url = \"" + s3.url("history") + "\"")) {
             cluster.addEnvironment(s3.environment());
-            startWithoutTheStoreOnOneBroker(cluster); writeAndUpload(cluster);
+            startWithoutTheStoreOnOneBroker(cluster);
+            writeAndUpload(cluster);
             output(cluster.run("backup", "create", "--to", s3.url("backup")));
-            assertThat(output(cluster.run("backup", "verify", "--from", s3.url("backup"))).replace(",", ""))
+            assertThat(output(cluster.run("backup", "verify", "--from", s3.url("backup")))
+                            .replace(",", ""))
                     .contains(TOPIC + ": " + written.size() + " records", "is intact");
             for (int id : BROKERS) {
                 cluster.killAndWipe(id);
@@ -91,17 +93,21 @@ class BucketRestoreTest {
     }
 
     /** That broker could lead a partition and not serve its history, so tiering is refused until it has the store. */
-private static void startWithoutTheStoreOnOneBroker(ProcessCluster cluster) throws Exception {
-String settings = Files.readString(cluster.configOf(3));
-Files.writeString(cluster.configOf(3), settings.replaceAll("millrace.remote-storage.url.*", ""));
-cluster.startAll();
-try (MillraceClient client = cluster.client()) {
-assertThatThrownBy(() -> client.admin().createTopic(TOPIC, 1, 3, Map.of("remote.storage.enable", "true"))).hasMessageContaining("remote-storage.url on brokers [3]"); }
-cluster.stop(3);
-Files.writeString(cluster.configOf(3), settings);
-cluster.start(3); cluster.awaitReady(3); }
+    private static void startWithoutTheStoreOnOneBroker(ProcessCluster cluster) throws Exception {
+        String settings = Files.readString(cluster.configOf(3));
+        Files.writeString(cluster.configOf(3), settings.replaceAll("millrace.remote-storage.url.*", ""));
+        cluster.startAll();
+        try (MillraceClient client = cluster.client()) {
+            assertThatThrownBy(() -> client.admin().createTopic(TOPIC, 1, 3, Map.of("remote.storage.enable", "true")))
+                    .hasMessageContaining("remote-storage.url on brokers [3]");
+        }
+        cluster.stop(3);
+        Files.writeString(cluster.configOf(3), settings);
+        cluster.start(3);
+        cluster.awaitReady(3);
+    }
 
-private void writeAndUpload(ProcessCluster cluster) {
+    private void writeAndUpload(ProcessCluster cluster) {
         try (MillraceClient client = cluster.client()) {
             client.admin()
                     .createTopic(

@@ -1,16 +1,14 @@
 package io.millrace.cluster;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import io.millrace.protocol.TopicName;
-import io.millrace.client.MillraceClient;
-import io.millrace.client.common.Credentials;
-
-
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
 import io.millrace.cluster.ProcessCluster.Result;
 import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.protocol.TopicName;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,7 +69,9 @@ class DisasterRecoveryTest {
 
             assertThat(admin(cluster, "schema get --id " + keptSchema)).contains("int");
             assertThat(register(cluster, "string")).isGreaterThan(lostSchema);
-            assertThat(cluster.administer("schema", "get", "--id", "" + lostSchema).exitCode()).isOne();
+            assertThat(cluster.administer("schema", "get", "--id", "" + lostSchema)
+                            .exitCode())
+                    .isOne();
 
             cluster.startAll(List.of(1, 2));
             awaitReplicas(cluster, 3, "orders", 0);
@@ -79,9 +79,12 @@ class DisasterRecoveryTest {
             cluster.stop(3);
             admin(cluster, "topic create forgotten --partitions 1 --replication-factor 2");
             assertThat(admin(cluster, "consume orders --until-end")).isEqualTo("kept\nnew\n");
-            try (MillraceClient alice = cluster.clientBuilder().credentials(Credentials.password("alice", PASSWORD)).build()) {
+            try (MillraceClient alice = cluster.clientBuilder()
+                    .credentials(Credentials.password("alice", PASSWORD))
+                    .build()) {
                 assertThat(alice.reader("orders", 0).fetch(0).join().records()).isNotEmpty();
-                assertThatThrownBy(() -> alice.admin().describeTopic("forgotten")).hasMessageContaining("not authorized");
+                assertThatThrownBy(() -> alice.admin().describeTopic("forgotten"))
+                        .hasMessageContaining("not authorized");
             }
         }
     }
@@ -225,7 +228,8 @@ class DisasterRecoveryTest {
     }
 
     private static int register(ProcessCluster cluster, String type) throws IOException {
-        String added = admin(cluster, "schema register --json --type avro " + type + " " + cluster.write('"' + type + '"'));
+        String added =
+                admin(cluster, "schema register --json --type avro " + type + " " + cluster.write('"' + type + '"'));
         return new ObjectMapper().readTree(added).required("id").intValue();
     }
 

@@ -140,8 +140,8 @@ public final class ProcessCluster implements AutoCloseable {
     /** Returns a cluster without security in which each broker has all its ports on its own address. */
     public static ProcessCluster onHosts(Path directory, int size, IntFunction<String> host, IntFunction<String> more)
             throws IOException {
-        IntFunction<String> settings = id ->
-                "millrace { cluster.host = \"%1$s\", client.host = \"%1$s\", security.allow-insecure = on }%n%2$s"
+        IntFunction<String> settings =
+                id -> "millrace { cluster.host = \"%1$s\", client.host = \"%1$s\", security.allow-insecure = on }%n%2$s"
                         .formatted(host.apply(id), more.apply(id));
         ProcessCluster cluster =
                 new ProcessCluster(directory, freePorts(PORTS_PER_BROKER * size), host, settings, Optional.empty());
@@ -438,7 +438,12 @@ public final class ProcessCluster implements AutoCloseable {
     public Result administer(String... arguments) {
         Map<String, String> variables = new HashMap<>(Map.of("MILLRACE_BOOTSTRAP", String.join(",", addresses())));
         security.ifPresent(files -> variables.putAll(Map.of(
-                "MILLRACE_TLS_CA", files.caFile().toString(), "MILLRACE_USER", ADMIN, "MILLRACE_PASSWORD", ADMIN_PASSWORD)));
+                "MILLRACE_TLS_CA",
+                files.caFile().toString(),
+                "MILLRACE_USER",
+                ADMIN,
+                "MILLRACE_PASSWORD",
+                ADMIN_PASSWORD)));
         return Commands.run(variables, arguments);
     }
 

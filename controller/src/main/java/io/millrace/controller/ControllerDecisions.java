@@ -181,8 +181,7 @@ final class ControllerDecisions {
     }
 
     private TieringRules tieringRules(ClusterMetadata metadata, LiveBrokers live) {
-        return new TieringRules(
-                metadata.featureLevel(), live.withoutStore(), configuration.topicSettingDefaults());
+        return new TieringRules(metadata.featureLevel(), live.withoutStore(), configuration.topicSettingDefaults());
     }
 
     private static Optional<ControllerReply> validateReplicationFactor(

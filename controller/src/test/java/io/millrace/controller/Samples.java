@@ -87,7 +87,6 @@ public final class Samples {
      */
     public static BrokerConfiguration configuration(Supplier<ControllerSettings> settings) {
         return new BrokerConfiguration() {
-            
 
             @Override
             public Map<Setting<?>, Long> topicSettingDefaults() {

@@ -1,21 +1,9 @@
 package io.millrace.cli;
-import java.util.function.Consumer;
-import io.millrace.protocol.v1.StateEntry;
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
-import java.util.concurrent.Executor;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.Objects;
-import java.util.concurrent.Semaphore;
-import org.apache.kafka.clients.producer.KafkaProducer;
-import org.apache.kafka.common.serialization.StringSerializer;
-import org.apache.kafka.common.security.plain.PlainLoginModule;
-import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
-import org.apache.kafka.clients.consumer.OffsetAndMetadata;
-import org.apache.kafka.common.TopicPartition;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
@@ -31,6 +19,7 @@ import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.StateEntry;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -47,9 +36,20 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.security.plain.PlainLoginModule;
+import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -102,8 +102,11 @@ class BackupTest {
             producer.beginTransaction();
             producer.send(record("log", "aborted")).join();
             send(from, ProducerRecord.of("log", Bytes.utf8("tombstone"), null));
-            assertThat(cli(source, 1, "backup create --allow-partial-transactions --transaction-wait 1ms --to " + directory))
-.contains("still open at offset 2");
+            assertThat(cli(
+                            source,
+                            1,
+                            "backup create --allow-partial-transactions --transaction-wait 1ms --to " + directory))
+                    .contains("still open at offset 2");
             assertThat(restore(1, "--topic log")).contains("incomplete", "--point 1");
             producer.abortTransaction();
             producer.inTransaction(it -> it.send(record("log", "committed")).join());
@@ -143,7 +146,8 @@ class BackupTest {
             cli(source, 0, "backup create --transaction-wait 1ms --to " + directory);
             slow.commitTransaction();
         }
-        assertThat(cli(source, 0, "backup create --allow-partial-transactions --to " + directory)).contains("can be partial");
+        assertThat(cli(source, 0, "backup create --allow-partial-transactions --to " + directory))
+                .contains("can be partial");
 
         assertThat(restore(1, "--topic ledger --until 2100-01-01T00:00:00Z")).contains("--allow-partial-transactions");
         restore(0, "--topic ledger --point 1");
@@ -174,7 +178,8 @@ class BackupTest {
                     if (entry.hasOffsets()) {
                         snapshot(Duration.ZERO, other -> {}); // Another backup ends the pause.
                         try (var producer = from.transactionalProducer("intruder")) {
-                            producer.inTransaction(it -> it.send(record("in", "b")).join());
+                            producer.inTransaction(
+                                    it -> it.send(record("in", "b")).join());
                         }
                     }
                 }))
@@ -183,7 +188,8 @@ class BackupTest {
 
     private static boolean snapshot(Duration pause, Consumer<StateEntry> sink) {
         return from.backups()
-                .exportSnapshot(pause, it -> sink.accept(assertDoesNotThrow(() -> StateEntry.parseFrom(it.toByteArray()))))
+                .exportSnapshot(
+                        pause, it -> sink.accept(assertDoesNotThrow(() -> StateEntry.parseFrom(it.toByteArray()))))
                 .isPresent();
     }
 
@@ -215,13 +221,17 @@ class BackupTest {
             List<String> debits = restoredKeys("debits");
             assertThat(restoredKeys("credits")).doesNotHaveDuplicates().isEqualTo(debits);
             assertThat(to.admin().describeGroup("tellers").partitions().get(0).committedOffset())
-                    .hasValue(debits.stream().filter(it -> it.startsWith("kafka")).count());
+                    .hasValue(
+                            debits.stream().filter(it -> it.startsWith("kafka")).count());
             List.of("debits", "credits").forEach(to.admin()::deleteTopic);
         }
     }
 
     private static List<String> restoredKeys(String topic) {
-        return read(to, topic, 0).stream().map(it -> Objects.requireNonNull(it.key()).toUtf8()).sorted().toList();
+        return read(to, topic, 0).stream()
+                .map(it -> Objects.requireNonNull(it.key()).toUtf8())
+                .sorted()
+                .toList();
     }
 
     private static void transfer(AtomicBoolean stopped) {
@@ -249,8 +259,9 @@ class BackupTest {
                 "ssl.truststore.type", "PEM",
                 "ssl.truststore.location", source.securityFiles().caFile().toString(),
                 "sasl.mechanism", "PLAIN",
-                "sasl.jaas.config", PlainLoginModule.class.getName() + " required username=admin password=\""
-                        + source.adminCredentials().password() + "\";");
+                "sasl.jaas.config",
+                        PlainLoginModule.class.getName() + " required username=admin password=\""
+                                + source.adminCredentials().password() + "\";");
         try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
             producer.initTransactions();
             for (int count = 1; !stopped.get(); count++) {
@@ -380,7 +391,8 @@ class BackupTest {
         }
         create();
 
-        assertThat(restore(0, "--topic old --until 1970-01-01T00:00:01Z --allow-partial-transactions")).contains("--config retention.ms=86400000");
+        assertThat(restore(0, "--topic old --until 1970-01-01T00:00:01Z --allow-partial-transactions"))
+                .contains("--config retention.ms=86400000");
 
         assertThat(read(to, "old", 0)).hasSize(1);
         assertThat(to.admin().describeTopic("old").configs()).containsEntry("retention.ms", "unlimited");

@@ -196,7 +196,9 @@ class WorkQueueTest {
         assertThat(cli("queue consume mail -n 1 -g b")).isEqualTo("cy\n");
 
         cli("queue delete b");
-        assertThat(cli("queue list")).containsPattern("\na +0 +false +1 +\\d+ ?s +1\n").doesNotContain("\nb ");
+        assertThat(cli("queue list"))
+                .containsPattern("\na +0 +false +1 +\\d+ ?s +1\n")
+                .doesNotContain("\nb ");
     }
 
     @Test

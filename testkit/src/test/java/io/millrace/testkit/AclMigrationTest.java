@@ -1,29 +1,31 @@
 package io.millrace.testkit;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.util.List;
-import io.millrace.client.admin.SecurityAdmin;
-import org.junit.jupiter.api.io.TempDir;
-import io.millrace.cli.MillraceCli;
-import java.io.ByteArrayOutputStream;
-import java.util.ArrayList;
-import java.io.InputStream;
-import org.junit.jupiter.api.Test;
-import io.millrace.client.MillraceClient;
-import org.junit.jupiter.api.Tag;
-import io.millrace.protocol.security.SecurityDirectory;
-import org.junit.jupiter.api.Timeout;
-import java.nio.file.Files;
-import java.nio.charset.StandardCharsets;
-import java.io.PrintStream;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import java.util.Map;
-import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.security.Principal;
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Acl;
-import io.millrace.cli.support.Console;
+
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.security.SecurityDirectory;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code millrace mirror --acls} between two secure brokers. */
 @Tag("slow")
@@ -43,14 +45,17 @@ class AclMigrationTest {
     void copiedRulesFollowTheSourceUntilTheCutoverAndOwnRulesStay(@TempDir Path directory) throws IOException {
         MillraceClient source = SOURCE.cluster().client();
         SecurityAdmin target = TARGET.cluster().client().security();
-        Path config = Files.writeString(directory.resolve("source.properties"), """
+        Path config = Files.writeString(
+                directory.resolve("source.properties"),
+                """
                 security.protocol=SASL_SSL
                 sasl.mechanism=PLAIN
                 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
                 username="mirror" password="%s";
                 ssl.truststore.type=PEM
                 ssl.truststore.location=%s
-                """.formatted(PASSWORD, SOURCE.cluster().securityFiles().caFile()));
+                """
+                        .formatted(PASSWORD, SOURCE.cluster().securityFiles().caFile()));
         source.security().createUser("mirror", PASSWORD);
         source.admin().createTopic("orders", 1, 1);
         assertThat(cutOver(config)).startsWith("1 ").contains("DESCRIBE the cluster");
@@ -63,7 +68,9 @@ class AclMigrationTest {
         source.security().createAcls(List.of(all, denial, revoked, own));
         target.createAcls(List.of(own));
         // The ACLs are copied before the registry turns out to be unreachable.
-        assertThat(cutOver(config, "--schema-registry", "http://127.0.0.1:1")).startsWith("1 ").contains("added 3");
+        assertThat(cutOver(config, "--schema-registry", "http://127.0.0.1:1"))
+                .startsWith("1 ")
+                .contains("added 3");
         assertThat(target.listAcls())
                 .containsExactlyInAnyOrder(Acl.allow(ALICE, Operation.READ, ORDERS), denial, revoked, own);
 
@@ -85,7 +92,11 @@ class AclMigrationTest {
                 "MILLRACE_PASSWORD_FILE", files.adminPasswordFile().toString());
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         Console console = new Console(
-                InputStream.nullInputStream(), out, new PrintStream(out, true, StandardCharsets.UTF_8), environment, false);
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(out, true, StandardCharsets.UTF_8),
+                environment,
+                false);
         List<String> command = new ArrayList<>(List.of(
                 "mirror", "--acls", "--cutover", "--from", SOURCE.cluster().bootstrap(), "--from-config=" + config));
         command.addAll(List.of(options));

@@ -1,14 +1,11 @@
 package io.millrace.testkit;
-import io.millrace.cli.MillraceCli;
-import java.io.ByteArrayOutputStream;
-import java.io.InputStream;
-import java.io.PrintStream;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import io.millrace.cli.support.Console;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.consumer.Consumer;
@@ -26,7 +23,10 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -115,7 +115,8 @@ class DataFixtureTest {
                 .hasMessageContaining("features upgrade");
         var out = new ByteArrayOutputStream();
         var environment = Map.of("XDG_CONFIG_HOME", backup.toString());
-        var console = new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
+        var console =
+                new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
         MillraceCli.run(console, "backup", "create", "--to", backup.toString(), "-b", cluster.bootstrap());
         assertThat(out.toString(UTF_8)).contains("can be partial", "features upgrade", "created restore point 1");
     }

@@ -1,5 +1,4 @@
 package io.millrace.api.health;
-import java.util.HashSet;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
@@ -18,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -56,7 +56,9 @@ final class HealthCheck {
             Function<PartitionKey, Optional<Leader>> leaders,
             Map<ReplicaId, Optional<PartitionStatus>> statuses,
             int quiesced,
-            Map<PartitionKey, Long> committedBefore, long newAfterIndex, DiskReserve reserve,
+            Map<PartitionKey, Long> committedBefore,
+            long newAfterIndex,
+            DiskReserve reserve,
             DiskReport.State disk,
             FileDescriptors files,
             List<String> connectionLimitsReached,
@@ -74,7 +76,7 @@ final class HealthCheck {
     private final List<Finding> findings = new ArrayList<>();
     private final Map<PartitionKey, Long> committed = new HashMap<>();
     private final Set<PartitionKey> starting = new HashSet<>();
-private int leaders;
+    private int leaders;
     private int underReplicated;
     private int offlinePartitions;
     private long lagEntriesMax;
@@ -188,12 +190,20 @@ private int leaders;
     private void checkLeaders(TopicMetadata topic) {
         for (int number = 0; number < topic.partitionCount(); number++) {
             PartitionKey key = new PartitionKey(topic.id(), number);
-Optional<Leader> leader = observed.leaders().apply(key);
-if (topic.createdAt(number) > observed.newAfterIndex() && topic.replicas(number).stream().allMatch(observed.alive()::test)) { starting.add(key); }
+            Optional<Leader> leader = observed.leaders().apply(key);
+            if (topic.createdAt(number) > observed.newAfterIndex()
+                    && topic.replicas(number).stream().allMatch(observed.alive()::test)) {
+                starting.add(key);
+            }
             if (leader.isEmpty() || leader.get().readyRef() == null) {
                 offlinePartitions++;
                 underReplicated += isCountingBroker(topic.replicas(number)) ? 1 : 0;
-                if (!starting.contains(key)) { report(Problem.NO_LEADER, topic.name() + "-" + number, "replicas on brokers " + topic.replicas(number)); }
+                if (!starting.contains(key)) {
+                    report(
+                            Problem.NO_LEADER,
+                            topic.name() + "-" + number,
+                            "replicas on brokers " + topic.replicas(number));
+                }
             } else if (leader.get().broker().equals(OptionalInt.of(observed.brokerId()))) {
                 leaders++;
                 checkQuiesced(topic, number);
@@ -235,7 +245,11 @@ if (topic.createdAt(number) > observed.newAfterIndex() && topic.replicas(number)
         report(Problem.UNDER_REPLICATED, leader.topic() + "-" + leader.partition(), String.join(", ", behind));
     }
 
-    private void checkReplica(ReplicaId id, Optional<PartitionStatus> response) { if (starting.contains(new PartitionKey(id.topicId(), id.partition())) && response.map(status -> status.state().equals("RECOVERING")).orElse(true)) { return; }
+    private void checkReplica(ReplicaId id, Optional<PartitionStatus> response) {
+        if (starting.contains(new PartitionKey(id.topicId(), id.partition()))
+                && response.map(status -> status.state().equals("RECOVERING")).orElse(true)) {
+            return;
+        }
         String subject = id.topic() + "-" + id.partition() + " on broker " + id.brokerId();
         if (response.isEmpty()) {
             report(Problem.RECOVERING_REPLICA, subject, "it is not responding");

@@ -1,8 +1,4 @@
 package io.millrace.api.health;
-import java.util.function.Function;
-import io.millrace.node.routing.Leader;
-import java.util.Deque;
-import java.util.ArrayDeque;
 
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -16,7 +12,7 @@ import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.DiskReserve;
 import io.millrace.node.routing.InspectionService;
-import io.millrace.node.routing.LeaderView;
+import io.millrace.node.routing.Leader;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.transport.PeerRoute;
@@ -24,13 +20,16 @@ import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.PartitionKey;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -43,24 +42,27 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
     private static final Duration INSPECTION_TIMEOUT = Duration.ofSeconds(2);
 
-/** A check that finds the first missing leader waits this long, so that it does not report a leader transfer. */
-private static final Duration TRANSFER_WAIT = Duration.ofMillis(500);
+    /** A check that finds the first missing leader waits this long, so that it does not report a leader transfer. */
+    private static final Duration TRANSFER_WAIT = Duration.ofMillis(500);
 
-/** For this many periodic checks, a new partition may be without its first leader. */
-private static final int FIRST_ELECTION_CHECKS = 12;
+    /** For this many periodic checks, a new partition may be without its first leader. */
+    private static final int FIRST_ELECTION_CHECKS = 12;
 
     public sealed interface Command {}
 
     /** A request for a report. It is completed by the check in progress or a new one, and never fails. */
     record GetReport(CompletableFuture<HealthReport> result) implements Command {}
 
-    private enum Ready implements Command { INSTANCE }
-
-private enum Check implements Command {
+    private enum Ready implements Command {
         INSTANCE
     }
 
-    private record Inspected(Map<ReplicaId, Optional<PartitionStatus>> statuses, int quiesced, boolean repeated) implements Command {}
+    private enum Check implements Command {
+        INSTANCE
+    }
+
+    private record Inspected(Map<ReplicaId, Optional<PartitionStatus>> statuses, int quiesced, boolean repeated)
+            implements Command {}
 
     /** The inputs of a check. All of them must be thread-safe. */
     public record Sources(
@@ -91,12 +93,11 @@ private enum Check implements Command {
     private Map<PartitionKey, Long> committedBefore = Map.of();
 
     private Map<PartitionKey, Long> previousCommitted = Map.of();
-    
 
-/** The applied metadata indexes at the latest periodic checks, the oldest first. Empty until the broker is ready. */
-private final Deque<Long> appliedIndexes = new ArrayDeque<>();
+    /** The applied metadata indexes at the latest periodic checks, the oldest first. Empty until the broker is ready. */
+    private final Deque<Long> appliedIndexes = new ArrayDeque<>();
 
-private boolean checking;
+    private boolean checking;
     private boolean byTimer;
     /** Problems are logged only after the broker was ready once. The startup logs its own progress. */
     private boolean wasReady;
@@ -120,23 +121,33 @@ private boolean checking;
         this.sources = sources;
         this.health = health;
         this.clock = clock;
-        timers.startTimerWithFixedDelay(Check.INSTANCE, CHECK_INTERVAL); context.pipeToSelf(sources.readiness().whenReady(), (ready, failure) -> Ready.INSTANCE);
+        timers.startTimerWithFixedDelay(Check.INSTANCE, CHECK_INTERVAL);
+        context.pipeToSelf(sources.readiness().whenReady(), (ready, failure) -> Ready.INSTANCE);
     }
 
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessageEquals(Check.INSTANCE, this::onCheck).onMessageEquals(Ready.INSTANCE, this::onReady)
+                .onMessageEquals(Check.INSTANCE, this::onCheck)
+                .onMessageEquals(Ready.INSTANCE, this::onReady)
                 .onMessage(GetReport.class, this::onGetReport)
                 .onMessage(Inspected.class, this::onInspected)
                 .build();
     }
 
-    private Behavior<Command> onReady() { rememberAppliedIndex(); return this; }
+    private Behavior<Command> onReady() {
+        rememberAppliedIndex();
+        return this;
+    }
 
-private void rememberAppliedIndex() { appliedIndexes.addLast(sources.metadata().current().appliedIndex()); if (appliedIndexes.size() > FIRST_ELECTION_CHECKS) { appliedIndexes.removeFirst(); } }
+    private void rememberAppliedIndex() {
+        appliedIndexes.addLast(sources.metadata().current().appliedIndex());
+        if (appliedIndexes.size() > FIRST_ELECTION_CHECKS) {
+            appliedIndexes.removeFirst();
+        }
+    }
 
-private Behavior<Command> onCheck() {
+    private Behavior<Command> onCheck() {
         byTimer = true;
         startCheck();
         return this;
@@ -189,17 +200,25 @@ private Behavior<Command> onCheck() {
                 sources.leaders(),
                 message.statuses(),
                 message.quiesced(),
-                committedBefore, appliedIndexes.isEmpty() ? Long.MAX_VALUE : appliedIndexes.getFirst(),
+                committedBefore,
+                appliedIndexes.isEmpty() ? Long.MAX_VALUE : appliedIndexes.getFirst(),
                 sources.reserve(),
                 sources.disk().state(),
                 sources.files().get(),
                 sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));
-        if (!message.repeated() && result.statistics().offlinePartitions() > 0 && health.last().statistics().offlinePartitions() == 0) {
-getContext().scheduleOnce(TRANSFER_WAIT, getContext().getSelf(), new Inspected(message.statuses(), message.quiesced(), true));
-return this; }
-checking = false;
-List<Finding> findings = new ArrayList<>(result.findings());
+        if (!message.repeated()
+                && result.statistics().offlinePartitions() > 0
+                && health.last().statistics().offlinePartitions() == 0) {
+            getContext()
+                    .scheduleOnce(
+                            TRANSFER_WAIT,
+                            getContext().getSelf(),
+                            new Inspected(message.statuses(), message.quiesced(), true));
+            return this;
+        }
+        checking = false;
+        List<Finding> findings = new ArrayList<>(result.findings());
         sources.componentChecks().forEach(check -> findings.addAll(check.get()));
         findings.addAll(HealthCheck.brokenLinks(
                 sources.brokerId(), sources.routes().get().values()));
@@ -211,7 +230,8 @@ List<Finding> findings = new ArrayList<>(result.findings());
             previousCommitted = result.committed();
             wasReady |= sources.readiness().isReady();
             if (wasReady) {
-                logChanges(report); rememberAppliedIndex();
+                logChanges(report);
+                rememberAppliedIndex();
             }
         }
         List<CompletableFuture<HealthReport>> waiters = List.copyOf(waiting);

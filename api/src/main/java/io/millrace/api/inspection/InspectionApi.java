@@ -1,5 +1,4 @@
 package io.millrace.api.inspection;
-import io.millrace.api.metrics.TrafficHistory;
 
 import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.api.group.GroupApi;
@@ -28,6 +27,7 @@ import io.millrace.api.inspection.Views.Voters;
 import io.millrace.api.metadata.ReplicationWarnings;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.metrics.StatusExchange;
+import io.millrace.api.metrics.TrafficHistory;
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.controller.api.ControllerReply;

@@ -1,9 +1,9 @@
 package io.millrace.api.inspection;
-import io.millrace.api.metrics.TrafficHistory;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.api.metrics.StatusExchange;
+import io.millrace.api.metrics.TrafficHistory;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.MetadataQuorum;

@@ -1,10 +1,4 @@
 package io.millrace.api.metrics;
-import java.util.function.Supplier;
-import java.util.function.IntSupplier;
-import java.time.Instant;
-import java.util.stream.Collectors;
-import java.util.Map;
-import io.millrace.api.health.HealthStatistics;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -14,16 +8,22 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.api.health.HealthReport;
 import io.millrace.api.health.HealthService;
+import io.millrace.api.health.HealthStatistics;
 import io.millrace.coordinator.group.GroupLagCache;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -33,7 +33,7 @@ import java.util.stream.Stream;
  */
 public final class StatusExchange {
     private static final String SERVICE = "status";
-    
+
     /** Responds without problems, and does not measure the lag. A release without this service ignores its requests. */
     private static final String SAMPLE_SERVICE = "status-sample";
 
@@ -107,11 +107,12 @@ public final class StatusExchange {
 
     private void sample(ActorRef<StatusRequest> own, int brokers) {
         long timeMillis = System.currentTimeMillis();
-        var unused = collect(own, SAMPLE_SERVICE).thenAccept(all -> history.add(
-                timeMillis,
-                brokers,
-                all.stream().collect(Collectors.toMap(it -> it.health().brokerId(), BrokerStatus::traffic)),
-                all.stream().flatMap(it -> it.lags().stream()).toList()));
+        var unused = collect(own, SAMPLE_SERVICE)
+                .thenAccept(all -> history.add(
+                        timeMillis,
+                        brokers,
+                        all.stream().collect(Collectors.toMap(it -> it.health().brokerId(), BrokerStatus::traffic)),
+                        all.stream().flatMap(it -> it.lags().stream()).toList()));
     }
 
     public TrafficHistory history() {

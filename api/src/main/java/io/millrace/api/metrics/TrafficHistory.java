@@ -1,15 +1,15 @@
 package io.millrace.api.metrics;
-import java.util.Comparator;
-import java.util.function.Predicate;
-import java.util.ArrayDeque;
-import java.util.Map;
-import java.util.HashMap;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Optional;
 
 import io.millrace.api.metrics.StatusExchange.GroupLag;
 import io.millrace.coordinator.group.GroupLagCache.GroupTopic;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * The last hour of the cluster's traffic and consumer lag, as one broker has observed it. Its size does not depend on

@@ -1,4 +1,5 @@
 package io.millrace.api.metrics;
+
 import java.util.List;
 import java.util.Optional;
 import java.util.function.ToLongFunction;

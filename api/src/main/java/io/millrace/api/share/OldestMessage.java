@@ -1,15 +1,15 @@
 package io.millrace.api.share;
+
+import io.millrace.coordinator.transfer.model.ReadResult;
+import io.millrace.protocol.v1.ShareGroupDescription;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.OptionalLong;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
 import java.util.List;
-import java.util.function.Supplier;
 import java.util.NoSuchElementException;
-import io.millrace.coordinator.transfer.model.ReadResult;
-
-import io.millrace.protocol.v1.ShareGroupDescription;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * The search for a share group's oldest unfinished message. It reads the log, because a coordinator does not track the

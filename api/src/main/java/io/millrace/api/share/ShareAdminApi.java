@@ -1,7 +1,4 @@
 package io.millrace.api.share;
-import io.millrace.partition.dispatch.Tenant;
-import java.util.LinkedHashMap;
-import io.millrace.protocol.PartitionKey;
 
 import static io.millrace.api.group.GroupRequestValidator.checkName;
 import static io.millrace.coordinator.share.state.ShareMessages.command;
@@ -14,6 +11,8 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
@@ -27,6 +26,7 @@ import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -130,7 +130,8 @@ public final class ShareAdminApi {
         for (ShareReply.PartitionProgress progress : group.getPartitionsList()) {
             visibleName(progress.getPartition().getTopicId(), caller)
                     .ifPresent(topic -> partitions.put(
-                            progress, withBacklog(topic, progress, readCommitted).toCompletableFuture()));
+                            progress,
+                            withBacklog(topic, progress, readCommitted).toCompletableFuture()));
         }
         return CompletableFuture.allOf(partitions.values().toArray(CompletableFuture<?>[]::new))
                 .thenComposeAsync(

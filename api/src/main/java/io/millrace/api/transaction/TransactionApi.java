@@ -1,7 +1,4 @@
 package io.millrace.api.transaction;
-import io.millrace.protocol.v1.PauseCommitsResponse;
-import io.millrace.protocol.v1.PauseCommitsRequest;
-import io.millrace.controller.metadata.FeatureRange;
 
 import static io.millrace.api.transaction.TransactionalProducer.checkId;
 
@@ -13,6 +10,7 @@ import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.NamedPartition;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
@@ -36,6 +34,8 @@ import io.millrace.protocol.v1.EndTransactionResponse;
 import io.millrace.protocol.v1.ForceAbortTransactionRequest;
 import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.ListTransactionsResponse;
+import io.millrace.protocol.v1.PauseCommitsRequest;
+import io.millrace.protocol.v1.PauseCommitsResponse;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionState;
 import java.util.EnumSet;
@@ -181,7 +181,9 @@ public final class TransactionApi {
             }
             return coordinators
                     .pauseCommits((int) millis, deadline(context))
-                    .thenApply(version -> PauseCommitsResponse.newBuilder().setVersion(version).build());
+                    .thenApply(version -> PauseCommitsResponse.newBuilder()
+                            .setVersion(version)
+                            .build());
         });
     }
 

@@ -1,19 +1,12 @@
 package io.millrace.api.health;
-import org.junit.jupiter.api.AfterAll;
-import com.typesafe.config.ConfigFactory;
-import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import io.millrace.node.routing.ReplicaInspector;
-import io.millrace.node.routing.InspectionService;
-import akka.actor.typed.ActorRef;
-import java.util.concurrent.atomic.AtomicInteger;
-import akka.actor.typed.javadsl.Behaviors;
-import io.millrace.controller.quorum.MetadataView;
-import io.millrace.node.routing.LeaderView;
-import java.time.Clock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestInbox;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.Behaviors;
+import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
@@ -23,8 +16,12 @@ import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.config.DiskReserve;
+import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.Leader;
+import io.millrace.node.routing.LeaderView;
+import io.millrace.node.routing.ReplicaInspector;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.Payload;
@@ -35,6 +32,7 @@ import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.ProposalCounters;
 import io.millrace.protocol.PartitionKey;
+import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -47,11 +45,15 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 /** Tests the checks on broker 1 of three, which leads partition 0 of the topic "orders" and follows partition 1. */
-class HealthCheckTest { private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
+class HealthCheckTest {
+    private static final ActorTestKit KIT = ActorTestKit.create(
+            ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
     private static final long TOPIC = 17;
     private static final ReplicaId LED = new ReplicaId("orders", TOPIC, 0, 1);
     private static final ReplicaId FOLLOWED = new ReplicaId("orders", TOPIC, 1, 1);
@@ -64,7 +66,7 @@ class HealthCheckTest { private static final ActorTestKit KIT = ActorTestKit.cre
     private List<String> missing = List.of();
     private Set<Integer> alive = Set.of(1, 2, 3);
     private long newAfterIndex = TOPIC;
-private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
+    private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
     private List<List<Integer>> replicas = List.of(List.of(1, 2, 3), List.of(2, 3, 1));
     private OptionalInt controller = OptionalInt.of(2);
     private DiskReport.State disk = new DiskReport.State(DiskSpace.NORMAL, 1_000_000);
@@ -126,9 +128,12 @@ private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
                 null);
     }
 
-    @AfterAll static void stop() { KIT.shutdownTestKit(); }
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
 
-private ClusterMetadata metadata() {
+    private ClusterMetadata metadata() {
         TreeMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
         for (int broker = 1; broker <= 3; broker++) {
             brokers.put(
@@ -152,14 +157,20 @@ private ClusterMetadata metadata() {
                 FeatureRange.INITIAL_LEVEL,
                 MemberDecisions.NONE,
                 100);
-        }
+    }
 
-private HealthCheck.Result check() { return HealthCheck.of(new HealthCheck.Observations(1, missing, metadata(),
+    private HealthCheck.Result check() {
+        return HealthCheck.of(new HealthCheck.Observations(
+                1,
+                missing,
+                metadata(),
                 alive::contains,
                 key -> Optional.ofNullable(leaders.get(key)),
                 statuses,
                 0,
-                committedBefore, newAfterIndex, RESERVE,
+                committedBefore,
+                newAfterIndex,
+                RESERVE,
                 disk,
                 files,
                 List.of(),
@@ -226,33 +237,54 @@ private HealthCheck.Result check() { return HealthCheck.of(new HealthCheck.Obser
                         Problem.LINK_DOWN, "link between brokers 1 and 3", "its traffic is relayed by broker 2"));
     }
 
-    @Test void firstElectionOfANewPartitionIsNoProblemWhileItsBrokersRun() {
-newAfterIndex = TOPIC - 1;
-leaders.put(new PartitionKey(TOPIC, 1), leader(2, false));
-leaders.remove(LED_KEY);
-statuses.put(LED, Optional.empty());
-assertThat(findings()).isEmpty();
-assertThat(check().statistics().offlinePartitions()).isEqualTo(2);
+    @Test
+    void firstElectionOfANewPartitionIsNoProblemWhileItsBrokersRun() {
+        newAfterIndex = TOPIC - 1;
+        leaders.put(new PartitionKey(TOPIC, 1), leader(2, false));
+        leaders.remove(LED_KEY);
+        statuses.put(LED, Optional.empty());
+        assertThat(findings()).isEmpty();
+        assertThat(check().statistics().offlinePartitions()).isEqualTo(2);
 
-alive = Set.of(1, 2);
-assertThat(findings()).contains("NO_LEADER orders-0");
-}
+        alive = Set.of(1, 2);
+        assertThat(findings()).contains("NO_LEADER orders-0");
+    }
 
-@Test void monitorReportsAMissingLeaderOnlyIfItIsStillMissingAMomentLater() {
-ActorRef<ReplicaInspector.Command> inspector = KIT.spawn(Behaviors.receiveMessage(command -> { ((ReplicaInspector.Inspect) command).result().complete(Map.of()); return Behaviors.same(); }));
-MetadataView view = new MetadataView();
-view.publish(new MetadataView.State(metadata(), true, Optional.empty()));
-AtomicInteger misses = new AtomicInteger(1);
-var sources = new HealthMonitor.Sources(1, new Readiness(), view, alive::contains, key -> Optional.of(leader(2, misses.getAndDecrement() <= 0)),
-new InspectionService(new LeaderView(), KIT.system().deadLetters(), inspector, waiter -> {}, Runnable::run), id -> true, RESERVE, new DiskReport(), () -> files, List::of, List.of(), Map::of, new ClusterClock(() -> 0, () -> 0));
-HealthService health = new HealthService(sources, Clock.systemUTC(), KIT::spawn);
+    @Test
+    void monitorReportsAMissingLeaderOnlyIfItIsStillMissingAMomentLater() {
+        ActorRef<ReplicaInspector.Command> inspector = KIT.spawn(Behaviors.receiveMessage(command -> {
+            ((ReplicaInspector.Inspect) command).result().complete(Map.of());
+            return Behaviors.same();
+        }));
+        MetadataView view = new MetadataView();
+        view.publish(new MetadataView.State(metadata(), true, Optional.empty()));
+        AtomicInteger misses = new AtomicInteger(1);
+        var sources = new HealthMonitor.Sources(
+                1,
+                new Readiness(),
+                view,
+                alive::contains,
+                key -> Optional.of(leader(2, misses.getAndDecrement() <= 0)),
+                new InspectionService(
+                        new LeaderView(), KIT.system().deadLetters(), inspector, waiter -> {}, Runnable::run),
+                id -> true,
+                RESERVE,
+                new DiskReport(),
+                () -> files,
+                List::of,
+                List.of(),
+                Map::of,
+                new ClusterClock(() -> 0, () -> 0));
+        HealthService health = new HealthService(sources, Clock.systemUTC(), KIT::spawn);
 
-assertThat(health.check().toCompletableFuture().join().problems()).noneMatch(group -> group.problem() == Problem.NO_LEADER);
-misses.set(Integer.MAX_VALUE);
-assertThat(health.check().toCompletableFuture().join().problems()).anyMatch(group -> group.problem() == Problem.NO_LEADER);
-}
+        assertThat(health.check().toCompletableFuture().join().problems())
+                .noneMatch(group -> group.problem() == Problem.NO_LEADER);
+        misses.set(Integer.MAX_VALUE);
+        assertThat(health.check().toCompletableFuture().join().problems())
+                .anyMatch(group -> group.problem() == Problem.NO_LEADER);
+    }
 
-@Test
+    @Test
     void partitionWithoutReachableLeaderIsReported() {
         leaders.put(new PartitionKey(TOPIC, 1), leader(2, false));
         leaders.remove(LED_KEY);

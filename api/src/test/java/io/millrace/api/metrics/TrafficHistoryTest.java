@@ -1,20 +1,20 @@
 package io.millrace.api.metrics;
-import java.util.stream.IntStream;
-import java.util.Collections;
-import java.util.Map;
-import java.util.HashMap;
-import java.util.stream.LongStream;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Set;
-import java.util.Optional;
-import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.millrace.api.metrics.StatusExchange.GroupLag;
 import io.millrace.api.metrics.TrafficHistory.Sample;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
 
 class TrafficHistoryTest {
     private final TrafficHistory history = new TrafficHistory();

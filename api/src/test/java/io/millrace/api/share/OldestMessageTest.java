@@ -1,10 +1,4 @@
 package io.millrace.api.share;
-import org.junit.jupiter.api.Test;
-import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
-import java.util.stream.LongStream;
-import java.util.List;
-import java.util.NoSuchElementException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -12,6 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.api.share.OldestMessage.Candidate;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.protocol.v1.ShareGroupDescription;
+import java.util.List;
+import java.util.NoSuchElementException;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
 
 class OldestMessageTest {
     private static final long NOW = 10_000;
@@ -41,7 +41,8 @@ class OldestMessageTest {
 
     @Test
     void readsOnlyThePartitionsThatAreFurthestBehind() {
-        assertThat(ageOf(LongStream.range(0, 2000).mapToObj(this::withAge).toList())).isEqualTo(">=1999");
+        assertThat(ageOf(LongStream.range(0, 2000).mapToObj(this::withAge).toList()))
+                .isEqualTo(">=1999");
         assertThat(reads).isEqualTo(OldestMessage.READS_MAX);
     }
 
@@ -54,7 +55,8 @@ class OldestMessageTest {
 
     @Test
     void readWithoutRecordsIsConclusiveOnlyAtTheEndOfTheLog() {
-        assertThat(OldestMessage.timestampOf(new ReadResult(List.of(), List.of(), 5, 0, 5, false))).isEmpty();
+        assertThat(OldestMessage.timestampOf(new ReadResult(List.of(), List.of(), 5, 0, 5, false)))
+                .isEmpty();
         assertThatThrownBy(() -> OldestMessage.timestampOf(new ReadResult(List.of(), List.of(), 4, 0, 5, false)))
                 .isInstanceOf(NoSuchElementException.class);
     }

@@ -1,11 +1,9 @@
 package io.millrace.benchmarks.cluster;
-import io.millrace.benchmarks.report.SampleLog;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
 import io.millrace.benchmarks.cluster.SystemUnderTest.ClusterKind;
 import io.millrace.benchmarks.machine.DiskProbe;
 import io.millrace.benchmarks.machine.Machine;
+import io.millrace.benchmarks.report.SampleLog;
 import io.millrace.benchmarks.servers.KafkaCluster;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.NatsCluster;
@@ -105,8 +103,8 @@ public final class BenchMain implements Callable<Integer> {
             description = "The scenarios to run. Default: all of the chosen workload.")
     private List<Scenario> scenarios = List.of();
 
-@Option(names = "--only", paramLabel = "SCENARIO=NAME,...", description = "Limits a scenario to these systems.")
-private Map<Scenario, String> only = new EnumMap<>(Scenario.class);
+    @Option(names = "--only", paramLabel = "SCENARIO=NAME,...", description = "Limits a scenario to these systems.")
+    private Map<Scenario, String> only = new EnumMap<>(Scenario.class);
 
     @Option(names = "--runs", paramLabel = "N", description = "Number of repetitions. Default: 3.")
     private int runs = 3;
@@ -171,7 +169,7 @@ private Map<Scenario, String> only = new EnumMap<>(Scenario.class);
 
     private final Map<ClusterKind, ServerCluster> servers = new EnumMap<>(ClusterKind.class);
     private final Map<SystemUnderTest, DriverProcess> drivers = new EnumMap<>(SystemUnderTest.class);
-    
+
     private final List<String> problems = new ArrayList<>();
     private @Nullable Path directory;
     private volatile boolean stopping;
@@ -228,19 +226,22 @@ private Map<Scenario, String> only = new EnumMap<>(Scenario.class);
         directory = Files.createTempDirectory("millrace-bench-");
         Runtime.getRuntime().addShutdownHook(new Thread(this::stop)); // also on Ctrl-C
         SampleLog samples = new SampleLog(out);
-long diskBefore = DiskProbe.megabytesPerSecond(directory);
+        long diskBefore = DiskProbe.megabytesPerSecond(directory);
         List<SystemUnderTest> measured = start();
         if (measured.isEmpty()) {
             log("no system is available to measure");
             return 1;
         }
-        describe(measured, samples); warmUp(measured); measure(measured, samples);
+        describe(measured, samples);
+        warmUp(measured);
+        measure(measured, samples);
         if (stopping) {
             return 1;
         }
-        samples.note("Disk writes with fsync: " + diskBefore + " MB/s before a comparison, and " + DiskProbe.megabytesPerSecond(directory) + " MB/s after it");
-samples.print();
-problems.forEach(problem -> log("FAILED: %s", problem));
+        samples.note("Disk writes with fsync: " + diskBefore + " MB/s before a comparison, and "
+                + DiskProbe.megabytesPerSecond(directory) + " MB/s after it");
+        samples.print();
+        problems.forEach(problem -> log("FAILED: %s", problem));
         return problems.isEmpty() ? 0 : 1;
     }
 
@@ -255,7 +256,7 @@ problems.forEach(problem -> log("FAILED: %s", problem));
             if (problem.isPresent()) {
                 servers.remove(system.servers);
                 log("skipping %s: %s", system, problem.get());
-new SampleLog(out).note("`" + system + "` was not available");
+                new SampleLog(out).note("`" + system + "` was not available");
             } else {
                 started.add(system);
             }
@@ -375,9 +376,9 @@ new SampleLog(out).note("`" + system + "` was not available");
                     continue;
                 }
                 int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
-if (system.isNats()) {
-total = Math.min(total, WARM_UP_ROUND_SECONDS); // Only its client has a JIT compiler.
-}
+                if (system.isNats()) {
+                    total = Math.min(total, WARM_UP_ROUND_SECONDS); // Only its client has a JIT compiler.
+                }
                 log("warming up %s: %s, %d s", system, scenario, total);
                 for (int remaining = total; remaining > 0 && !stopping; remaining -= WARM_UP_ROUND_SECONDS) {
                     int round = Math.min(remaining, WARM_UP_ROUND_SECONDS);
@@ -392,36 +393,42 @@ total = Math.min(total, WARM_UP_ROUND_SECONDS); // Only its client has a JIT com
     }
 
     private boolean includes(Scenario scenario, SystemUnderTest system) {
-String names = only.getOrDefault(scenario, system.label);
-return scenario.kind.supports(system) && List.of(names.split(",", -1)).contains(system.label);
-}
+        String names = only.getOrDefault(scenario, system.label);
+        return scenario.kind.supports(system) && List.of(names.split(",", -1)).contains(system.label);
+    }
 
-private void measure(List<SystemUnderTest> measured, SampleLog samples) throws Exception {
-for (Scenario scenario : scenarios) {
-List<SystemUnderTest> order = new ArrayList<>(measured);
-order.removeIf(system -> !includes(scenario, system));
-int duration = scenario == Scenario.QUEUES && runs > 1 ? Math.max(seconds, QueueScenario.SECONDS_MIN) : seconds;
-for (int run = 1; run <= runs; run++) {
-for (SystemUnderTest system : order) {
-if (stopping) { return; }
-TaskResult result = run(task(system, scenario, scenario.partitions, warmUpSeconds, duration), system);
-for (Metric metric : scenario.kind.metrics()) {
-double value = result.metrics().getOrDefault(metric, Double.NaN);
-samples.add(scenario.label, metric.label, system.label, run, value);
-}
-log("%s, run %d of %d, %-18s %s", scenario, run, runs, system, summary(scenario, result));
-}
-Collections.rotate(order, 1);
-}
-}
-}
+    private void measure(List<SystemUnderTest> measured, SampleLog samples) throws Exception {
+        for (Scenario scenario : scenarios) {
+            List<SystemUnderTest> order = new ArrayList<>(measured);
+            order.removeIf(system -> !includes(scenario, system));
+            int duration =
+                    scenario == Scenario.QUEUES && runs > 1 ? Math.max(seconds, QueueScenario.SECONDS_MIN) : seconds;
+            for (int run = 1; run <= runs; run++) {
+                for (SystemUnderTest system : order) {
+                    if (stopping) {
+                        return;
+                    }
+                    TaskResult result =
+                            run(task(system, scenario, scenario.partitions, warmUpSeconds, duration), system);
+                    for (Metric metric : scenario.kind.metrics()) {
+                        double value = result.metrics().getOrDefault(metric, Double.NaN);
+                        samples.add(scenario.label, metric.label, system.label, run, value);
+                    }
+                    log("%s, run %d of %d, %-18s %s", scenario, run, runs, system, summary(scenario, result));
+                }
+                Collections.rotate(order, 1);
+            }
+        }
+    }
 
-private static String summary(Scenario scenario, TaskResult result) {
-Metric first = scenario.kind.metrics().get(0);
-return result.problem() != null ? "FAILED: " + result.problem() : String.format(Locale.ROOT, "%,.1f %s", result.metrics().get(first), first.label);
-}
+    private static String summary(Scenario scenario, TaskResult result) {
+        Metric first = scenario.kind.metrics().get(0);
+        return result.problem() != null
+                ? "FAILED: " + result.problem()
+                : String.format(Locale.ROOT, "%,.1f %s", result.metrics().get(first), first.label);
+    }
 
-private TaskResult run(Task task, SystemUnderTest system) throws Exception {
+    private TaskResult run(Task task, SystemUnderTest system) throws Exception {
         switchTo(system);
         TaskResult result = execute(task, system);
         if (result.problem() != null && !stopping) {
@@ -446,8 +453,8 @@ private TaskResult run(Task task, SystemUnderTest system) throws Exception {
             return;
         }
         List<Long> own = new ArrayList<>(pidsOf(system));
-// NATS would elect new leaders after each pause, and drop requests meanwhile.
-drivers.keySet().stream().filter(SystemUnderTest::isNats).forEach(nats -> own.addAll(pidsOf(nats)));
+        // NATS would elect new leaders after each pause, and drop requests meanwhile.
+        drivers.keySet().stream().filter(SystemUnderTest::isNats).forEach(nats -> own.addAll(pidsOf(nats)));
         ProcessGroup.signal(
                 "STOP", allPids().stream().filter(pid -> !own.contains(pid)).toList());
         ProcessGroup.signal("CONT", own);
@@ -502,13 +509,15 @@ drivers.keySet().stream().filter(SystemUnderTest::isNats).forEach(nats -> own.ad
     // Reporting.
 
     private void describe(List<SystemUnderTest> measured, SampleLog samples) {
-samples.note(Machine.description());
-log("the load average is %s", Machine.loadAverageNow());
-measured.forEach(system -> log("%s: %s", system, system.durability));
-servers.values().stream().filter(cluster -> !(cluster instanceof MillraceCluster)).forEach(cluster -> samples.note(cluster.description()));
-}
+        samples.note(Machine.description());
+        log("the load average is %s", Machine.loadAverageNow());
+        measured.forEach(system -> log("%s: %s", system, system.durability));
+        servers.values().stream()
+                .filter(cluster -> !(cluster instanceof MillraceCluster))
+                .forEach(cluster -> samples.note(cluster.description()));
+    }
 
-public static void log(String format, Object... arguments) {
+    public static void log(String format, Object... arguments) {
         System.err.printf(Locale.ROOT, format + "%n", arguments);
     }
 }

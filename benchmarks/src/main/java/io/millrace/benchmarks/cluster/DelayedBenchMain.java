@@ -1,7 +1,7 @@
 package io.millrace.benchmarks.cluster;
-import io.millrace.benchmarks.report.SampleLog;
 
 import io.millrace.benchmarks.machine.ProcessUsage;
+import io.millrace.benchmarks.report.SampleLog;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
 import io.millrace.cli.load.Payloads;
@@ -26,7 +26,6 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -63,8 +62,8 @@ final class DelayedBenchMain implements Callable<Integer> {
     @Option(names = "--messages", paramLabel = "N", description = "Number of pending messages. Default: 1000000.")
     private int messages = 1_000_000;
 
-@Option(names = "--runs", paramLabel = "N", description = "Repetitions, each on a new cluster. Default: 3.")
-private int runs = 3;
+    @Option(names = "--runs", paramLabel = "N", description = "Repetitions, each on a new cluster. Default: 3.")
+    private int runs = 3;
 
     @Option(
             names = "--seconds",
@@ -79,11 +78,12 @@ private int runs = 3;
     @Option(names = "--home", paramLabel = "DIR", required = true, hidden = true)
     private Path home;
 
-@Option(names = "--out", required = true, hidden = true)
-private Path out = Path.of("");
+    @Option(names = "--out", required = true, hidden = true)
+    private Path out = Path.of("");
 
     private final List<byte[]> values = Payloads.random(1_024);
-    private int nextKey; private int run;
+    private int nextKey;
+    private int run;
 
     private DelayedBenchMain() {}
 
@@ -95,20 +95,20 @@ private Path out = Path.of("");
     @Override
     public Integer call() throws Exception {
         for (run = 1; run <= runs; run++) {
-Path directory = Files.createTempDirectory("millrace-bench-");
-MillraceCluster cluster = new MillraceCluster(home, "", directory, basePort, false);
-Thread cleanup = new Thread(() -> stop(cluster, directory));
-Runtime.getRuntime().addShutdownHook(cleanup);
-cluster.start();
-measurePhases(cluster);
-stop(cluster, directory);
-Runtime.getRuntime().removeShutdownHook(cleanup);
-}
-new SampleLog(out).print();
-return 0;
-}
+            Path directory = Files.createTempDirectory("millrace-bench-");
+            MillraceCluster cluster = new MillraceCluster(home, "", directory, basePort, false);
+            Thread cleanup = new Thread(() -> stop(cluster, directory));
+            Runtime.getRuntime().addShutdownHook(cleanup);
+            cluster.start();
+            measurePhases(cluster);
+            stop(cluster, directory);
+            Runtime.getRuntime().removeShutdownHook(cleanup);
+        }
+        new SampleLog(out).print();
+        return 0;
+    }
 
-private void measurePhases(MillraceCluster cluster) throws IOException {
+    private void measurePhases(MillraceCluster cluster) throws IOException {
         try (MillraceClient client = MillraceClient.builder()
                         .bootstrap(cluster.bootstrap())
                         .timeout(TIMEOUT)
@@ -137,7 +137,8 @@ private void measurePhases(MillraceCluster cluster) throws IOException {
                     FAILOVER_SECONDS,
                     Duration.ofSeconds(FAILOVER_SECONDS),
                     () -> ProcessHandle.of(victim).orElseThrow().destroyForcibly());
-            recordMemory("failover", pids); }
+            recordMemory("failover", pids);
+        }
     }
 
     private void fill(Scheduler scheduler) {
@@ -192,8 +193,8 @@ private void measurePhases(MillraceCluster cluster) throws IOException {
         }
         sender.join();
         record(phase, "lateness, p50, ms", (double) lateMillis.getValueAtPercentile(50));
-record(phase, "lateness, p99, ms", (double) lateMillis.getValueAtPercentile(99));
-record(phase, "lateness, maximum, ms", (double) lateMillis.getMaxValue());
+        record(phase, "lateness, p99, ms", (double) lateMillis.getValueAtPercentile(99));
+        record(phase, "lateness, maximum, ms", (double) lateMillis.getMaxValue());
     }
 
     private List<ProducerRecord> records(int count) {
@@ -227,7 +228,8 @@ record(phase, "lateness, maximum, ms", (double) lateMillis.getMaxValue());
                     .reduce(Long::sum)
                     .orElseThrow(() -> new IOException("jcmd did not report the heap of process " + pid)));
         }
-        record(phase, "largest live heap, MiB", Collections.max(heap).doubleValue()); record(phase, "largest RSS, MiB", Collections.max(resident).doubleValue());
+        record(phase, "largest live heap, MiB", Collections.max(heap).doubleValue());
+        record(phase, "largest RSS, MiB", Collections.max(resident).doubleValue());
     }
 
     private static String jcmd(long pid, String command) throws IOException {
@@ -250,6 +252,7 @@ record(phase, "lateness, maximum, ms", (double) lateMillis.getMaxValue());
     }
 
     private void record(String phase, String metric, double value) {
-BenchMain.log("run %d, %s, %s: %,.0f", run, phase, metric, value);
-new SampleLog(out).add(phase, metric, "millrace", run, value); }
+        BenchMain.log("run %d, %s, %s: %,.0f", run, phase, metric, value);
+        new SampleLog(out).add(phase, metric, "millrace", run, value);
+    }
 }

@@ -4,16 +4,13 @@ import io.millrace.benchmarks.machine.DeviceUsage;
 import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Base64;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
-import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /** The runner of tasks, one at a time, with one system's client. */
@@ -48,7 +45,9 @@ public final class Driver {
             client.createTopic(task.topic(), task.partitions());
             if (task.kind() == Scenario.Kind.QUEUES) {
                 new QueueScenario(client, task).fill();
-            } else if (task.kind() == Scenario.Kind.READ) { new ReadScenarios(client, task).write(task.megabytes()); }
+            } else if (task.kind() == Scenario.Kind.READ) {
+                new ReadScenarios(client, task).write(task.megabytes());
+            }
             topic = task.topic();
         }
         try {
@@ -212,6 +211,4 @@ public final class Driver {
             throw new IllegalStateException("a record failed", failure);
         }
     }
-
-    
 }

@@ -1,7 +1,5 @@
 package io.millrace.benchmarks.cluster;
 
-
-
 /** The metrics that a measurement reports. */
 enum Metric {
     RECORDS_PER_SECOND("acknowledged records/s"),
@@ -47,7 +45,9 @@ enum Metric {
     COMMIT_P50("commit latency, p50, ms"),
     COMMIT_P99("commit latency, p99, ms");
 
-final String label;
+    final String label;
 
-Metric(String label) { this.label = label; }
+    Metric(String label) {
+        this.label = label;
+    }
 }

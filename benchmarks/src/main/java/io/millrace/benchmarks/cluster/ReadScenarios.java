@@ -158,5 +158,7 @@ final class ReadScenarios {
         return new TaskResult(null, metrics);
     }
 
-private int records(int megabytes) { return (int) (megabytes * 1_000_000L / task.recordBytes()); }
+    private int records(int megabytes) {
+        return (int) (megabytes * 1_000_000L / task.recordBytes());
+    }
 }

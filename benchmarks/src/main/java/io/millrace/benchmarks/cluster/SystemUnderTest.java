@@ -55,7 +55,9 @@ public enum SystemUnderTest {
         return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED && this != NATS_FLUSHED;
     }
 
-boolean isNats() { return this == NATS || this == NATS_FLUSHED; }
+    boolean isNats() {
+        return this == NATS || this == NATS_FLUSHED;
+    }
 
     public boolean usesKafkaClient() {
         return this == MILLRACE_KAFKA || this == MILLRACE_BASELINE_KAFKA || this == KAFKA || this == KAFKA_FLUSHED;

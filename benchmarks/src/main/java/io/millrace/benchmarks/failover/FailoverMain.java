@@ -1,6 +1,4 @@
 package io.millrace.benchmarks.failover;
-import io.millrace.benchmarks.report.SampleLog;
-import io.millrace.benchmarks.failover.WaitTimeline.Outage;
 
 import static io.millrace.benchmarks.cluster.BenchMain.log;
 import static io.millrace.benchmarks.cluster.SystemUnderTest.KAFKA;
@@ -12,6 +10,8 @@ import static java.util.Objects.requireNonNull;
 import io.millrace.benchmarks.cluster.BenchMain;
 import io.millrace.benchmarks.cluster.SystemUnderTest;
 import io.millrace.benchmarks.failover.FailoverLoad.Operation;
+import io.millrace.benchmarks.failover.WaitTimeline.Outage;
+import io.millrace.benchmarks.report.SampleLog;
 import io.millrace.benchmarks.servers.KafkaCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -143,7 +143,8 @@ final class FailoverMain implements Callable<Integer> {
         network.create();
         measureAll(systems.stream().filter(system -> system != KAFKA).toList());
         measureAll(systems.stream().filter(system -> system == KAFKA).toList());
-        new SampleLog(out).print(); log("%d measurements failed", failures);
+        new SampleLog(out).print();
+        log("%d measurements failed", failures);
         return failures == 0 ? 0 : 1;
     }
 
@@ -250,21 +251,21 @@ final class FailoverMain implements Callable<Integer> {
     }
 
     private void report(Fault fault, String system, int run, FailoverLoad load, double normalStart) {
-Map<String, Outage> outages = new TreeMap<>();
-load.outages().forEach((operation, outage) -> {
-outages.put(operation.name().toLowerCase(Locale.ROOT).replace('_', ' '), outage);
-if (operation != Operation.NEW_PRODUCER && operation != Operation.CREATE_TOPIC) {
-outages.merge("running clients", outage, Outage::worst);
-}
-});
-SampleLog samples = new SampleLog(out);
-outages.forEach((name, outage) -> {
-double wait = Math.max(0, outage.seconds() - normalStart);
-log("  %s, %s: %.1f s", system, name, wait);
-samples.add(fault.toString(), name + ", longest wait, s", system, run, wait, outage.unfinished());
-samples.add(fault.toString(), name + ", later gaps over 1 s", system, run, (double) outage.laterGaps());
-});
-}
+        Map<String, Outage> outages = new TreeMap<>();
+        load.outages().forEach((operation, outage) -> {
+            outages.put(operation.name().toLowerCase(Locale.ROOT).replace('_', ' '), outage);
+            if (operation != Operation.NEW_PRODUCER && operation != Operation.CREATE_TOPIC) {
+                outages.merge("running clients", outage, Outage::worst);
+            }
+        });
+        SampleLog samples = new SampleLog(out);
+        outages.forEach((name, outage) -> {
+            double wait = Math.max(0, outage.seconds() - normalStart);
+            log("  %s, %s: %.1f s", system, name, wait);
+            samples.add(fault.toString(), name + ", longest wait, s", system, run, wait, outage.unfinished());
+            samples.add(fault.toString(), name + ", later gaps over 1 s", system, run, (double) outage.laterGaps());
+        });
+    }
 
     /** Returns the seconds from the start of a killed broker in a healthy cluster to its first Metadata response. */
     private double normalStart(FailoverCluster cluster, Admin admin, List<SystemUnderTest> clients) throws Exception {

@@ -1,12 +1,10 @@
 package io.millrace.benchmarks.failover;
-import io.millrace.benchmarks.report.SampleLog;
-import java.util.stream.Stream;
-import java.util.function.ObjDoubleConsumer;
 
 import static io.millrace.benchmarks.cluster.BenchMain.log;
 
 import io.millrace.benchmarks.machine.DeviceUsage;
 import io.millrace.benchmarks.machine.ProcessUsage;
+import io.millrace.benchmarks.report.SampleLog;
 import io.millrace.benchmarks.servers.KafkaCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
 import java.io.IOException;
@@ -21,11 +19,12 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ObjDoubleConsumer;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -86,7 +85,6 @@ public final class StartupMain implements Callable<Integer> {
     /** The checkout of each system. */
     private final Map<String, Path> systems = new LinkedHashMap<>();
 
-
     private StartupMain() {}
 
     /** Runs the command. */
@@ -111,7 +109,7 @@ public final class StartupMain implements Callable<Integer> {
         List<String> order = new ArrayList<>(systems.keySet());
         // Run 0 is not counted. It warms up the client and the page cache, and creates the partitions for restarts.
         for (int run = 0; run <= runs; run++) {
-            
+
             for (String system : order) {
                 boolean isNew = mode == Mode.LAUNCH || run == 0;
                 if (isNew) {
@@ -121,7 +119,7 @@ public final class StartupMain implements Callable<Integer> {
                 measure(system, run, cluster, isNew);
                 cluster.stop(kill || mode == Mode.LAUNCH || run == runs ? "KILL" : "TERM");
             }
-            
+
             Collections.rotate(order, 1);
         }
         new SampleLog(out).print();
@@ -163,44 +161,50 @@ public final class StartupMain implements Callable<Integer> {
             var unused = producer.partitionsFor(TOPIC); // Unlike a send, this throws if no broker responds.
             writeToAll(producer);
             String phase = run == 0 ? "setup" : mode.name().toLowerCase(Locale.ROOT);
-ObjDoubleConsumer<String> record = (metric, value) -> {
-log("%s %d, %s, %s: %.2f", phase, run, system, metric, value);
-new SampleLog(out).add(phase, metric, system, run, value);
-};
-record.accept("time, s", (System.nanoTime() - startNanos) / 1e9);
-ProcessUsage usage = ProcessUsage.of(cluster.pids());
-record.accept("broker CPU time, s", usage.cpuSeconds());
-record.accept("RSS per broker, MiB", usage.rssBytes() / 1048576.0 / brokers());
-long pid = cluster.pids().get(0);
-try (Stream<Path> files = Files.list(Path.of("/proc/" + pid + "/fd"))) {
-record.accept("open files of a broker", (double) files.count());
-}
-if (run == 0) {
-new SampleLog(out).note(system + (usesClassArchive(pid) ? " starts with" : " starts without") + " a class archive");
-} else if (mode == Mode.RESTART && run == runs) { // An earlier crash would change the next restart.
-record.accept("idle CPU, % of one core", idleCpuPercent(cluster));
-long crashNanos = System.nanoTime();
-cluster.kill(1);
-writeToAll(producer);
-record.accept("failover, s", (System.nanoTime() - crashNanos) / 1e9);
-}
-}
-}
+            ObjDoubleConsumer<String> record = (metric, value) -> {
+                log("%s %d, %s, %s: %.2f", phase, run, system, metric, value);
+                new SampleLog(out).add(phase, metric, system, run, value);
+            };
+            record.accept("time, s", (System.nanoTime() - startNanos) / 1e9);
+            ProcessUsage usage = ProcessUsage.of(cluster.pids());
+            record.accept("broker CPU time, s", usage.cpuSeconds());
+            record.accept("RSS per broker, MiB", usage.rssBytes() / 1048576.0 / brokers());
+            long pid = cluster.pids().get(0);
+            try (Stream<Path> files = Files.list(Path.of("/proc/" + pid + "/fd"))) {
+                record.accept("open files of a broker", (double) files.count());
+            }
+            if (run == 0) {
+                new SampleLog(out)
+                        .note(system + (usesClassArchive(pid) ? " starts with" : " starts without")
+                                + " a class archive");
+            } else if (mode == Mode.RESTART && run == runs) { // An earlier crash would change the next restart.
+                record.accept("idle CPU, % of one core", idleCpuPercent(cluster));
+                long crashNanos = System.nanoTime();
+                cluster.kill(1);
+                writeToAll(producer);
+                record.accept("failover, s", (System.nanoTime() - crashNanos) / 1e9);
+            }
+        }
+    }
 
-private void writeToAll(KafkaProducer<byte[], byte[]> producer) throws Exception {
-List<Future<?>> writes = new ArrayList<>();
-for (int partition = 0; partition < partitions; partition++) { writes.add(producer.send(new ProducerRecord<>(TOPIC, partition, null, new byte[100]))); }
-for (Future<?> write : writes) { write.get(); }
-}
+    private void writeToAll(KafkaProducer<byte[], byte[]> producer) throws Exception {
+        List<Future<?>> writes = new ArrayList<>();
+        for (int partition = 0; partition < partitions; partition++) {
+            writes.add(producer.send(new ProducerRecord<>(TOPIC, partition, null, new byte[100])));
+        }
+        for (Future<?> write : writes) {
+            write.get();
+        }
+    }
 
-/** With 10,000 partitions, waits 30 s for the work that follows a start, and then measures for 10 s. */
-private double idleCpuPercent(FailoverCluster cluster) throws InterruptedException {
-long millis = Math.max(500, partitions);
-Thread.sleep(3 * millis);
-double before = ProcessUsage.of(cluster.pids()).cpuSeconds();
-Thread.sleep(millis);
-return 100 * (ProcessUsage.of(cluster.pids()).cpuSeconds() - before) / (millis / 1e3);
-}
+    /** With 10,000 partitions, waits 30 s for the work that follows a start, and then measures for 10 s. */
+    private double idleCpuPercent(FailoverCluster cluster) throws InterruptedException {
+        long millis = Math.max(500, partitions);
+        Thread.sleep(3 * millis);
+        double before = ProcessUsage.of(cluster.pids()).cpuSeconds();
+        Thread.sleep(millis);
+        return 100 * (ProcessUsage.of(cluster.pids()).cpuSeconds() - before) / (millis / 1e3);
+    }
 
     private Map<String, Object> clientSettings(FailoverCluster cluster) throws IOException {
         Map<String, Object> settings = cluster.kafkaSettings();

@@ -1,21 +1,22 @@
 package io.millrace.benchmarks.paired;
+
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketAddress;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import org.jspecify.annotations.Nullable;
-import java.nio.ByteBuffer;
-import java.io.InputStream;
-import java.net.Socket;
 import java.util.concurrent.Future;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.locks.LockSupport;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.Arrays;
-import java.time.Duration;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.net.SocketAddress;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A TCP proxy that delays all bytes in both directions, for kernels without netem. It keeps reading while earlier bytes
@@ -58,7 +59,8 @@ final class DelayProxy implements AutoCloseable {
     }
 
     private void connect(Socket caller, SocketAddress target) {
-        try (caller; Socket callee = new Socket()) {
+        try (caller;
+                Socket callee = new Socket()) {
             callee.connect(target);
             threads.execute(() -> copy(callee, caller));
             copy(caller, callee);
@@ -70,7 +72,8 @@ final class DelayProxy implements AutoCloseable {
     private void copy(Socket source, Socket sink) {
         BlockingQueue<Chunk> chunks = new ArrayBlockingQueue<>(CHUNKS_MAX);
         Future<?> reader = threads.submit(() -> read(source, chunks));
-        try (source; sink) {
+        try (source;
+                sink) {
             sink.setTcpNoDelay(true);
             for (Chunk chunk = chunks.take(); chunk.bytes().hasRemaining(); chunk = chunks.take()) {
                 while (chunk.dueNanos() - System.nanoTime() > 0) {

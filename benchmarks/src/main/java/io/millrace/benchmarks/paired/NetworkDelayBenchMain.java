@@ -1,17 +1,18 @@
 package io.millrace.benchmarks.paired;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.util.Map;
-import java.time.Duration;
-import io.millrace.client.common.Transport;
+
+import io.millrace.benchmarks.cluster.LoadClient;
 import io.millrace.benchmarks.cluster.MillraceLoadClient;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
-import picocli.CommandLine;
 import io.millrace.cli.load.LoadGenerator;
-import java.util.Random;
+import io.millrace.client.common.Transport;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
-import io.millrace.benchmarks.cluster.LoadClient;
+import java.util.Map;
+import java.util.Random;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
 /** The cost of distance between brokers. The baseline passes through the same {@link DelayProxy}, without a delay. */
@@ -26,8 +27,6 @@ final class NetworkDelayBenchMain extends PairedBench {
 
     /** The brokers advertise this address to each other, but listen on 127.0.0.1. */
     private static final String PROXY_HOST = "127.0.0.2";
-
-    
 
     /** A producer's load. A rate of 0 is unlimited. */
     private record Workload(String name, int partitions, int recordsPerSecond, int warmUps) {}
@@ -48,7 +47,9 @@ final class NetworkDelayBenchMain extends PairedBench {
     void measure() throws Exception {
         DelayProxy proxy = closeLater(new DelayProxy());
         for (int port = basePort; port < basePort + ServerCluster.PORTS; port++) {
-            proxy.forward(new InetSocketAddress(PROXY_HOST, port), new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+            proxy.forward(
+                    new InetSocketAddress(PROXY_HOST, port),
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
         }
         MillraceCluster cluster = startCluster(
                 "-Dmillrace.cleanup-interval=1s -Dmillrace.leader-balance.enabled=off -Dmillrace.cluster.host="
@@ -71,7 +72,8 @@ final class NetworkDelayBenchMain extends PairedBench {
         new Random(1).nextBytes(value);
         LoadGenerator generator =
                 new LoadGenerator(workload.recordsPerSecond(), Duration.ofMillis(300), Duration.ofSeconds(seconds));
-        try (LoadClient.Sender sender = load.sender(workload.name(), workload.partitions(), List.of(value), unlimited)) {
+        try (LoadClient.Sender sender =
+                load.sender(workload.name(), workload.partitions(), List.of(value), unlimited)) {
             LoadGenerator.Result result = generator.run(sender);
             if (result.failed() > 0) {
                 throw new IllegalStateException(result.failed() + " records failed", generator.firstFailure());

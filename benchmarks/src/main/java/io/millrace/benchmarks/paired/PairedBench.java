@@ -1,12 +1,11 @@
 package io.millrace.benchmarks.paired;
-import io.millrace.benchmarks.report.SampleLog;
 
 import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.benchmarks.report.SampleLog;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
@@ -14,7 +13,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.stream.IntStream;
 import picocli.CommandLine.Option;
 
 /** A command that compares cases with their baselines, and stops its servers when the process exits. */
@@ -32,8 +30,8 @@ abstract class PairedBench implements Callable<Integer> {
     @Option(names = "--home", paramLabel = "DIR", required = true, hidden = true)
     private Path home;
 
-@Option(names = "--out", required = true, hidden = true)
-private Path out = Path.of("");
+    @Option(names = "--out", required = true, hidden = true)
+    private Path out = Path.of("");
 
     private final Deque<AutoCloseable> resources = new ConcurrentLinkedDeque<>();
 
@@ -42,9 +40,14 @@ private Path out = Path.of("");
     @Override
     public final Integer call() throws Exception {
         Runtime.getRuntime().addShutdownHook(new Thread(this::stop));
-        measure(); samples().print(); return 0; }
+        measure();
+        samples().print();
+        return 0;
+    }
 
-SampleLog samples() { return new SampleLog(out); }
+    SampleLog samples() {
+        return new SampleLog(out);
+    }
 
     Path newDirectory() throws IOException {
         Path directory = Files.createTempDirectory("millrace-bench-");
@@ -65,7 +68,7 @@ SampleLog samples() { return new SampleLog(out); }
 
     /** Runs pairs in alternating order, and records their figures. A ratio is computed within each pair. */
     void compare(String name, int warmUps, String subject, String baseline, Run run) throws Exception {
-        
+
         for (int pair = -warmUps; pair < runs; pair++) {
             for (boolean isBaseline : List.of(pair % 2 != 0, pair % 2 == 0)) {
                 Map<String, Double> figures = new TreeMap<>(run.measure(isBaseline));
@@ -78,7 +81,19 @@ SampleLog samples() { return new SampleLog(out); }
                                 .map(value -> String.format(Locale.ROOT, "%.2f", value))
                                 .toList());
                 if (pair >= 0) {
-                    for (var figure : figures.entrySet()) { samples().add(name, figure.getKey(), isBaseline ? baseline : subject, pair + 1, figure.getValue()); } } } } }
+                    for (var figure : figures.entrySet()) {
+                        samples()
+                                .add(
+                                        name,
+                                        figure.getKey(),
+                                        isBaseline ? baseline : subject,
+                                        pair + 1,
+                                        figure.getValue());
+                    }
+                }
+            }
+        }
+    }
 
     <T extends AutoCloseable> T closeLater(T resource) {
         resources.push(resource);

@@ -71,8 +71,8 @@ final class TieredBenchMain extends PairedBench {
             return;
         }
         boolean s3 = !directoryStore && SeaweedStore.isInstalled();
-samples().note("The tiered history has " + megabytes + " MB, in " + (s3 ? "SeaweedFS" : "a directory"));
-TieredScenarios scenarios = start(s3, "-Xmx512m");
+        samples().note("The tiered history has " + megabytes + " MB, in " + (s3 ? "SeaweedFS" : "a directory"));
+        TieredScenarios scenarios = start(s3, "-Xmx512m");
         scenarios.loadHistory(megabytes * 1_000_000L);
         if (cases.contains(Case.READERS)) {
             compare("readers", 1, "beside " + TieredScenarios.READERS + " readers", "alone", scenarios::readers);

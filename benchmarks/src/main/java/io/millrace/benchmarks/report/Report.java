@@ -1,11 +1,12 @@
 package io.millrace.benchmarks.report;
-import java.util.stream.Collectors;
-import java.util.Map;
+
+import io.millrace.benchmarks.report.Sample.Figure;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import io.millrace.benchmarks.report.Sample.Figure;
+import java.util.stream.Collectors;
 
 /**
  * The published page and chart. The template is Markdown with these directives, whose fields are separated by " | ":

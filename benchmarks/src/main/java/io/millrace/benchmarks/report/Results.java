@@ -1,12 +1,13 @@
 package io.millrace.benchmarks.report;
-import java.util.stream.Stream;
+
+import io.millrace.benchmarks.report.Sample.Figure;
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.text.NumberFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.text.NumberFormat;
-import java.math.MathContext;
-import java.math.BigDecimal;
-import io.millrace.benchmarks.report.Sample.Figure;
+import java.util.stream.Stream;
 
 /** The samples of one benchmark, and the statistics derived from them. */
 record Results(List<Sample> samples) {
@@ -37,6 +38,7 @@ record Results(List<Sample> samples) {
     }
 
     private Stream<Sample> select(Figure figure, String system) {
-        return samples.stream().filter(each -> each.figure().equals(figure) && each.system().equals(system));
+        return samples.stream()
+                .filter(each -> each.figure().equals(figure) && each.system().equals(system));
     }
 }

@@ -1,15 +1,17 @@
 package io.millrace.benchmarks.report;
-import java.util.function.UnaryOperator;
-import java.util.Map;
+
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toList;
+
+import io.millrace.benchmarks.report.Sample.Figure;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
-import java.util.LinkedHashMap;
-import static java.util.stream.Collectors.toList;
-import static java.util.stream.Collectors.groupingBy;
 import java.util.function.DoubleFunction;
-import io.millrace.benchmarks.report.Sample.Figure;
+import java.util.function.UnaryOperator;
 
 /** Markdown tables of medians and ranges. A column is a system, or a ratio such as {@code millrace / kafka}. */
 final class ResultsTable {
@@ -21,7 +23,8 @@ final class ResultsTable {
         Map<String, List<Sample>> scenarios = results.samples().stream()
                 .collect(groupingBy(sample -> sample.figure().scenario(), LinkedHashMap::new, toList()));
         scenarios.forEach((scenario, samples) -> {
-            List<String> systems = samples.stream().map(Sample::system).distinct().toList();
+            List<String> systems =
+                    samples.stream().map(Sample::system).distinct().toList();
             List<String> columns = new ArrayList<>(systems);
             systems.stream().skip(1).forEach(other -> columns.add(systems.get(0) + " / " + other));
             List<List<String>> rows = new ArrayList<>(header(scenario, columns));
@@ -30,7 +33,8 @@ final class ResultsTable {
             }
             for (int i = 0; i <= columns.size(); i++) {
                 int column = i;
-                int width = rows.stream().mapToInt(row -> row.get(column).length()).reduce(1, Math::max);
+                int width =
+                        rows.stream().mapToInt(row -> row.get(column).length()).reduce(1, Math::max);
                 rows.forEach(row -> row.set(column, String.format("%-" + width + "s", row.get(column))));
             }
             text.append('\n');
@@ -44,9 +48,10 @@ final class ResultsTable {
     }
 
     static List<String> row(String label, List<String> columns, Results results, Figure figure) {
-return row(label, columns, column -> cell(results, figure, column)); }
+        return row(label, columns, column -> cell(results, figure, column));
+    }
 
-private static List<String> row(String label, List<String> columns, UnaryOperator<String> cell) {
+    private static List<String> row(String label, List<String> columns, UnaryOperator<String> cell) {
         List<String> row = new ArrayList<>(List.of(label));
         columns.stream().map(cell).forEach(row::add);
         return row;
@@ -60,7 +65,9 @@ private static List<String> row(String label, List<String> columns, UnaryOperato
         String[] systems = column.split(" / ", -1);
         return systems.length == 1
                 ? cell(results.spread(figure, column), value -> results.format(figure, column, value))
-                : cell(results.ratio(figure, systems[0], systems[1]), value -> String.format(Locale.ROOT, "%.2f", value));
+                : cell(
+                        results.ratio(figure, systems[0], systems[1]),
+                        value -> String.format(Locale.ROOT, "%.2f", value));
     }
 
     private static String cell(Optional<Spread> values, DoubleFunction<String> format) {

@@ -1,9 +1,10 @@
 package io.millrace.benchmarks.report;
-import java.nio.file.StandardOpenOption;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.io.UncheckedIOException;
-import java.io.IOException;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 
 /** The files with one benchmark's results. Each line is written at once, so it survives a later failure. */
@@ -15,7 +16,9 @@ public record SampleLog(Path directory) {
 
     public void add(String scenario, String metric, String system, int run, double value, boolean lowerBound) {
         if (Double.isFinite(value)) { // A cost per record is undefined in a run without records.
-            append("samples.tsv", new Sample(new Sample.Figure(scenario, metric), system, run, value, lowerBound).line());
+            append(
+                    "samples.tsv",
+                    new Sample(new Sample.Figure(scenario, metric), system, run, value, lowerBound).line());
         }
     }
 

@@ -1,27 +1,30 @@
 package io.millrace.benchmarks.paired;
-import java.net.Socket;
-import java.util.Random;
-import java.net.InetAddress;
-import java.util.Arrays;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.time.Duration;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class DelayProxyTest {
     private static final Duration DELAY = Duration.ofMillis(200);
 
     @Test
     @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
- // A proxy that waited after each read would need 25 s.
+    // A proxy that waited after each read would need 25 s.
     void delaysBothDirectionsWithoutLimitingTheBytesInFlight() throws IOException {
         InetAddress host = InetAddress.getLoopbackAddress();
         try (DelayProxy proxy = new DelayProxy();
                 ServerSocket server = new ServerSocket(0, 1, host);
-                Socket caller = new Socket(host, proxy.forward(new InetSocketAddress(host, 0), server.getLocalSocketAddress()));
+                Socket caller = new Socket(
+                        host, proxy.forward(new InetSocketAddress(host, 0), server.getLocalSocketAddress()));
                 Socket callee = server.accept()) {
             proxy.setDelay(DELAY);
             assertDelayed(caller, callee, 1);

@@ -1,22 +1,20 @@
 package io.millrace.broker.recovery;
-import java.io.IOException;
-import java.util.Optional;
-import io.millrace.coordinator.transaction.state.TransactionTable;
-import java.util.TreeMap;
-import io.millrace.protocol.Bytes;
-import io.millrace.protocol.record.TransactionMarker;
-import io.millrace.protocol.record.StoredRecord;
-import java.util.NavigableMap;
-import io.millrace.protocol.TopicName;
-import java.util.Objects;
-import io.millrace.protocol.record.RecordBatch;
 
 import io.millrace.coordinator.format.StoredEndedTransaction;
 import io.millrace.coordinator.format.StoredProducer;
 import io.millrace.coordinator.format.StoredTransaction;
-
 import io.millrace.coordinator.format.StoredTransactionalId;
-
+import io.millrace.coordinator.transaction.state.TransactionTable;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.record.TransactionMarker;
+import java.io.IOException;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * What one survivor's logs say about each producer's last commit. Missing evidence can only cause an abort.
@@ -60,7 +58,8 @@ record CommitEvidence(NavigableMap<Long, Decision> decisions, NavigableMap<Long,
     private static Optional<StoredTransactionalId> snapshotIn(StoredRecord record) {
         try {
             Bytes value = Objects.requireNonNullElse(record.value(), Bytes.EMPTY);
-            return TransactionTable.RECORDS.decode("", value).map(it -> it.value().getSnapshot());
+            return TransactionTable.RECORDS.decode("", value).map(it -> it.value()
+                    .getSnapshot());
         } catch (IOException | RuntimeException malformed) {
             return Optional.empty();
         }

@@ -1,6 +1,6 @@
 package io.millrace.broker.recovery;
-import io.millrace.partition.producer.OpenTransaction;
 
+import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.log.CompactedLogSummary;
@@ -50,7 +50,13 @@ final class OfflineLog implements Closeable {
      * @param voters the voters of the last configuration; empty if the group still has its bootstrap members
      * @param open the transactions without a marker
      */
-    record Summary(LogPosition last, long endOffset, long records, long newestMillis, List<Integer> voters, List<OpenTransaction> open) {}
+    record Summary(
+            LogPosition last,
+            long endOffset,
+            long records,
+            long newestMillis,
+            List<Integer> voters,
+            List<OpenTransaction> open) {}
 
     private final SegmentedLog log;
     private final boolean metadata;

@@ -1,5 +1,4 @@
 package io.millrace.broker.recovery;
-import io.millrace.partition.producer.OpenTransaction;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.millrace.broker.recovery.RecoveryPlan.Action;
@@ -8,6 +7,7 @@ import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
+import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.raft.log.storage.FileStorage;
 import io.millrace.tiering.ObjectKeys;
 import java.io.IOException;
@@ -224,14 +224,21 @@ final class RecoverCommand implements Callable<Integer> {
         for (PartitionPlan partition : plan.partitions()) {
             for (OpenTransaction open : partition.log().open()) {
                 TransactionOutcomes.Outcome outcome = plan.transactions().of(partition, open);
-                String reason = switch (outcome) {
-                    case COMMIT -> "was committed";
-                    case ABORT -> "has an uncertain outcome, and may be committed in other partitions";
-                    case OPEN -> "is left to its coordinator, or aborted after the start if that is RESET";
-                };
-                out.printf("%-10s %s:%s offsets %s to %s: the transaction of producer %s %s%n",
-                        outcome, partition.source().topic(), partition.source().partition(),
-                        open.firstOffset(), open.lastOffset(), open.producerId(), reason);
+                String reason =
+                        switch (outcome) {
+                            case COMMIT -> "was committed";
+                            case ABORT -> "has an uncertain outcome, and may be committed in other partitions";
+                            case OPEN -> "is left to its coordinator, or aborted after the start if that is RESET";
+                        };
+                out.printf(
+                        "%-10s %s:%s offsets %s to %s: the transaction of producer %s %s%n",
+                        outcome,
+                        partition.source().topic(),
+                        partition.source().partition(),
+                        open.firstOffset(),
+                        open.lastOffset(),
+                        open.producerId(),
+                        reason);
             }
         }
     }

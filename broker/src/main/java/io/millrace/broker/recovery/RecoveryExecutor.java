@@ -1,6 +1,4 @@
 package io.millrace.broker.recovery;
-import io.millrace.protocol.record.RecordBatches;
-import io.millrace.protocol.record.TransactionMarker;
 
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
 import io.millrace.controller.quorum.MetadataCodec;
@@ -22,6 +20,8 @@ import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.TransactionMarker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

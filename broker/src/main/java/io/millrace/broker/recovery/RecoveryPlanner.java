@@ -31,7 +31,8 @@ final class RecoveryPlanner {
     /** Producer ids derive from the metadata index, and reach the range of internal ids at about 4.4 billion. */
     private static final long METADATA_INDEX_MAX = 4_000_000_000L;
 
-    private static final OfflineLog.Summary NO_LOG = new OfflineLog.Summary(LogPosition.ZERO, 0, 0, -1, List.of(), List.of());
+    private static final OfflineLog.Summary NO_LOG =
+            new OfflineLog.Summary(LogPosition.ZERO, 0, 0, -1, List.of(), List.of());
 
     private final RecoveryRequest request;
     private final List<SurvivorReport> survivors;

@@ -69,7 +69,8 @@ record SurvivorReport(
         try (var quarantined = Files.newDirectoryStream(directory.replicas(), "*" + Disk.QUARANTINE_SUFFIX)) {
             quarantined.forEach(path -> damaged.add(path.getFileName().toString()));
         }
-        return new SurvivorReport(directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged, commits);
+        return new SurvivorReport(
+                directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged, commits);
     }
 
     /** Returns the summary of a log that is in {@link #logs}. */

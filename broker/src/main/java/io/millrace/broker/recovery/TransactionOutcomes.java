@@ -1,14 +1,14 @@
 package io.millrace.broker.recovery;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.protocol.record.TransactionMarker;
-import java.util.Objects;
-import java.util.stream.Collectors;
-import java.util.Map;
-import io.millrace.partition.producer.OpenTransaction;
-import java.util.List;
 
 import io.millrace.broker.recovery.RecoveryPlan.Action;
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
+import io.millrace.partition.producer.OpenTransaction;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.protocol.record.TransactionMarker;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
 
 /**
  * The outcomes of the transactions that are open in the surviving logs (decision 072). A recovered log may have lost an
@@ -65,6 +65,7 @@ final class TransactionOutcomes {
     }
 
     private boolean hasMarker(long producerId, CommitEvidence.Marker marker) {
-        return survivors.stream().anyMatch(it -> marker.equals(it.commits().markers().get(producerId)));
+        return survivors.stream()
+                .anyMatch(it -> marker.equals(it.commits().markers().get(producerId)));
     }
 }

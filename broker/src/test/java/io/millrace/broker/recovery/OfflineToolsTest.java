@@ -1,11 +1,4 @@
 package io.millrace.broker.recovery;
-import io.millrace.protocol.TopicName;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.millrace.coordinator.format.StoredTransactionRecord;
-import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
-import io.millrace.coordinator.format.StoredTransaction.Status;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -16,6 +9,9 @@ import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredTransaction.Status;
+import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SettingsLoader;
 import io.millrace.node.storage.ClusterIdentity;
@@ -35,6 +31,7 @@ import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.TransactionMarker;
@@ -53,9 +50,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests on the directories of a cluster of five brokers, in which brokers 1 to 3 host one partition. */
 class OfflineToolsTest {
@@ -167,7 +167,10 @@ class OfflineToolsTest {
     @Test
     void interruptedRecoveryBlocksTheBrokerUntilItIsRepeated() throws IOException {
         append(replica(1, "unknown-0~99"), 1, batch("precious").build());
-        append(replica(1, ORDERS), 1, batch("open").transactional(7, (short) 0, 0).build());
+        append(
+                replica(1, ORDERS),
+                1,
+                batch("open").transactional(7, (short) 0, 0).build());
         String command = confirmed(recover(1, "--all --offset-gap 100"));
         Path obstacle = Files.createDirectory(data(1).resolve("broker.json.tmp"));
         assertThat(run(1, command)).contains("cannot write");
@@ -231,8 +234,14 @@ class OfflineToolsTest {
         "empty commit of that leader,  RESET, ONGOING,         4, 5,      , ABORT"
     })
     void openTransactionIsCommittedOnlyWithProof(
-            String name, RecoveryPlan.Action coordinator, Status status, int endedEpoch, short markerEpoch,
-            @Nullable Boolean otherMarker, TransactionOutcomes.Outcome expected) throws IOException {
+            String name,
+            RecoveryPlan.Action coordinator,
+            Status status,
+            int endedEpoch,
+            short markerEpoch,
+            @Nullable Boolean otherMarker,
+            TransactionOutcomes.Outcome expected)
+            throws IOException {
         var create = new MetadataCommand.CreateTopic(
                 1, TopicName.TRANSACTIONS, UUID.randomUUID(), 1, List.of(List.of(2)), new TreeMap<>(), "");
         try (SegmentedLog log = open(replica(1, SurvivorReport.METADATA), OffsetReader.withoutOffsets())) {

@@ -1,22 +1,15 @@
 package io.millrace.broker.recovery;
-import java.util.ArrayList;
-import java.nio.file.Files;
-import io.millrace.partition.raft.log.storage.FileStorage;
-import java.io.IOException;
-import java.nio.file.Path;
-import io.millrace.protocol.record.RecordBatchBuilder;
-import java.util.Map;
-import java.time.Duration;
-import io.millrace.protocol.Bytes;
-import java.util.List;
-import io.millrace.broker.TestBroker;
-import io.millrace.protocol.KeyPartitioner;
-import io.millrace.protocol.TopicName;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
+import io.millrace.broker.TestBroker;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
@@ -31,6 +24,12 @@ import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Transaction;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -51,22 +50,30 @@ class RecoveredTransactionsTest {
         try (TestBroker broker = TestBroker.start(data, Map.of())) {
             var admin = AdminServiceGrpc.newBlockingStub(broker.channel());
             for (String topic : List.of(STALE, INTACT)) {
-                admin.createTopic(CreateTopicRequest.newBuilder().setName(topic).setPartitions(1).build());
+                admin.createTopic(CreateTopicRequest.newBuilder()
+                        .setName(topic)
+                        .setPartitions(1)
+                        .build());
             }
             Transaction aborted = begin(broker, "aborter");
             Transaction committed = begin(broker, "committer");
             Transaction abandoned = begin(broker, "forgotten");
             produce(broker, aborted, STALE, "aborted");
             produce(broker, committed, STALE, "committed");
-            int count = admin.describeTopic(DescribeTopicRequest.newBuilder().setName(TopicName.TRANSACTIONS).build())
-                    .getTopic().getPartitionsCount();
+            int count = admin.describeTopic(DescribeTopicRequest.newBuilder()
+                            .setName(TopicName.TRANSACTIONS)
+                            .build())
+                    .getTopic()
+                    .getPartitionsCount();
             coordinator = KeyPartitioner.forKey(Bytes.utf8("forgotten"), count);
             assertThat(List.of("aborter", "committer"))
                     .noneMatch(id -> KeyPartitioner.forKey(Bytes.utf8(id), count) == coordinator);
             copies = List.of(copy(data, STALE + "-0"), copy(data, TopicName.TRANSACTIONS + "-" + coordinator));
 
             TransactionServiceGrpc.newBlockingStub(broker.channel())
-                    .abortTransaction(EndTransactionRequest.newBuilder().setTransaction(aborted).build());
+                    .abortTransaction(EndTransactionRequest.newBuilder()
+                            .setTransaction(aborted)
+                            .build());
             commit(broker, committed);
             produce(broker, abandoned, INTACT, "abandoned");
             commitOffset(broker, abandoned, STALE);
@@ -74,8 +81,10 @@ class RecoveredTransactionsTest {
         for (Path copy : copies) {
             FileStorage.move(copy, data.resolve("replicas").resolve(copy.getFileName()));
         }
-        OfflineToolsTest.run(0, OfflineToolsTest.confirmed(
-                "recover --data-dir " + data + " --partition stale,__transactions:" + coordinator));
+        OfflineToolsTest.run(
+                0,
+                OfflineToolsTest.confirmed(
+                        "recover --data-dir " + data + " --partition stale,__transactions:" + coordinator));
 
         try (TestBroker broker = TestBroker.start(data, Map.of("millrace.transactions.orphan-check-interval", "1s"))) {
             List<Throwable> rejections = new ArrayList<>();
@@ -88,8 +97,15 @@ class RecoveredTransactionsTest {
             });
             var groups = GroupServiceGrpc.newBlockingStub(broker.channel());
             List<String> intact = read(broker, INTACT); // waits for the check for orphaned transactions
-            List<String> offsets = groups.fetchOffsets(FetchOffsetsRequest.newBuilder().setGroup("g").build())
-                    .getOffsetsList().stream().map(offset -> offset.getTopic()).toList();
+            List<String> offsets =
+                    groups
+                            .fetchOffsets(FetchOffsetsRequest.newBuilder()
+                                    .setGroup("g")
+                                    .build())
+                            .getOffsetsList()
+                            .stream()
+                            .map(offset -> offset.getTopic())
+                            .toList();
             assertThat(List.of(read(broker, STALE), intact, offsets))
                     .as("rejected writes: %s", rejections)
                     .isEqualTo(List.of(List.of("committed", "new"), List.of("new"), List.of(INTACT)));
@@ -99,7 +115,8 @@ class RecoveredTransactionsTest {
     private static Path copy(Path data, String partition) throws IOException {
         Path log = OfflineLog.replicasIn(data.resolve("replicas")).stream()
                 .filter(path -> path.getFileName().toString().startsWith(partition + "~"))
-                .findFirst().orElseThrow();
+                .findFirst()
+                .orElseThrow();
         Path copy = Files.createDirectory(data.resolveSibling(log.getFileName()));
         for (String file : FileStorage.in(log).list()) {
             Files.copy(log.resolve(file), copy.resolve(file));
@@ -109,28 +126,39 @@ class RecoveredTransactionsTest {
 
     private static Transaction begin(TestBroker broker, String id) {
         return TransactionServiceGrpc.newBlockingStub(broker.channel())
-                .beginTransaction(BeginTransactionRequest.newBuilder().setTransactionalId(id).setTimeoutMillis(600_000).build())
+                .beginTransaction(BeginTransactionRequest.newBuilder()
+                        .setTransactionalId(id)
+                        .setTimeoutMillis(600_000)
+                        .build())
                 .getTransaction();
     }
 
     private static void produce(TestBroker broker, Transaction transaction, String topic, String value) {
-        var request = ProduceRequest.newBuilder().setTopic(topic).setPartition(0).setTransaction(transaction);
+        var request =
+                ProduceRequest.newBuilder().setTopic(topic).setPartition(0).setTransaction(transaction);
         var batch = new RecordBatchBuilder(1 << 10)
                 .transactional(transaction.getProducerId(), (short) transaction.getProducerEpoch(), 0);
         batch.tryAppend(System.currentTimeMillis(), null, Bytes.utf8(value), List.of());
         MessageServiceGrpc.newBlockingStub(broker.channel())
-                .produce(request.setRecordBatches(ByteString.copyFrom(batch.build().toByteArray())).build());
+                .produce(request.setRecordBatches(
+                                ByteString.copyFrom(batch.build().toByteArray()))
+                        .build());
     }
 
     private static void commitOffset(TestBroker broker, Transaction transaction, String topic) {
-        GroupServiceGrpc.newBlockingStub(broker.channel()).commitOffsets(CommitOffsetsRequest.newBuilder()
-                .setGroup("g").setTransaction(transaction)
-                .addOffsets(PartitionCommit.newBuilder().setTopic(topic).setOffset(1)).build());
+        GroupServiceGrpc.newBlockingStub(broker.channel())
+                .commitOffsets(CommitOffsetsRequest.newBuilder()
+                        .setGroup("g")
+                        .setTransaction(transaction)
+                        .addOffsets(PartitionCommit.newBuilder().setTopic(topic).setOffset(1))
+                        .build());
     }
 
     private static void commit(TestBroker broker, Transaction transaction) {
         TransactionServiceGrpc.newBlockingStub(broker.channel())
-                .commitTransaction(EndTransactionRequest.newBuilder().setTransaction(transaction).build());
+                .commitTransaction(EndTransactionRequest.newBuilder()
+                        .setTransaction(transaction)
+                        .build());
     }
 
     private static List<String> read(TestBroker broker, String topic) {
@@ -139,7 +167,8 @@ class RecoveredTransactionsTest {
         List<String> values = new ArrayList<>();
         for (long end = 1; request.getOffset() < end; ) {
             var fetched = messages.fetch(request.build());
-            fetched.getRecordsList().forEach(record -> values.add(record.getValue().toStringUtf8()));
+            fetched.getRecordsList()
+                    .forEach(record -> values.add(record.getValue().toStringUtf8()));
             request.setOffset(fetched.getNextOffset());
             end = fetched.getHighWatermark();
         }

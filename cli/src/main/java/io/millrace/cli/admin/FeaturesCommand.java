@@ -74,8 +74,7 @@ final class FeaturesCommand extends ClientCommand {
 
         @Override
         protected void run(MillraceClient client) {
-            int target =
-                    level != null ? level : defaultLevel(client.admin().describeFeatures());
+            int target = level != null ? level : defaultLevel(client.admin().describeFeatures());
             boolean changed = client.admin().upgradeFeatures(target);
             console.print("the feature level is " + (changed ? "now " : "already ") + target + "\n");
         }

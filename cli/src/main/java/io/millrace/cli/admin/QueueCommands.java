@@ -1,7 +1,4 @@
 package io.millrace.cli.admin;
-import java.util.Optional;
-import io.millrace.client.queue.ShareGroupTotals;
-import io.millrace.client.common.MillraceException;
 
 import io.millrace.cli.records.QueueConsumeCommand;
 import io.millrace.cli.support.ClientCommand;
@@ -13,13 +10,16 @@ import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.client.queue.ShareGroupListing;
+import io.millrace.client.queue.ShareGroupTotals;
 import io.millrace.protocol.TopicPartition;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -64,9 +64,9 @@ public final class QueueCommands extends CommandGroup {
                         totals.<Object>map(ShareGroupTotals::backlog).orElse("?"),
                         totals.map(ListAll::oldest).orElse("?"),
                         totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"));
-                objects.add(JsonObject.of(group)
-                        .rename("name", "group")
-                        .with("totals", totals.map(it -> JsonObject.of(it).rename("oldestAge", "oldestAgeMillis"))));
+                objects.add(
+                        JsonObject.of(group).rename("name", "group").with("totals", totals.map(it -> JsonObject.of(it)
+                                .rename("oldestAge", "oldestAgeMillis"))));
             }
             console.print(json ? JsonObject.of("groups", objects).line() : table.toString());
         }

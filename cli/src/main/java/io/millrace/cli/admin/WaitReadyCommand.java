@@ -43,9 +43,8 @@ public final class WaitReadyCommand implements Callable<Integer> {
     private static final int REQUEST_TIMEOUT_MILLIS = 2_000;
     private static final long POLL_MILLIS = 200;
 
-/** A start that takes longer also prints what each broker is waiting for. */
-private static final int QUIET_SECONDS = 30;
-
+    /** A start that takes longer also prints what each broker is waiting for. */
+    private static final int QUIET_SECONDS = 30;
 
     private static final int BODY_BYTES_MAX = 4096;
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -91,11 +90,14 @@ private static final int QUIET_SECONDS = 30;
         while (true) {
             boolean allReady = true;
             boolean anyExited = false;
-            double seconds = (System.nanoTime() - started) / 1e9; boolean timedOut = seconds * 1000 > timeout.toMillis(); boolean explains = once || timedOut || seconds > QUIET_SECONDS;
+            double seconds = (System.nanoTime() - started) / 1e9;
+            boolean timedOut = seconds * 1000 > timeout.toMillis();
+            boolean explains = once || timedOut || seconds > QUIET_SECONDS;
             for (int i = 0; i < targets.size(); i++) {
                 Target target = targets.get(i);
                 State state = check(target, tls);
-                if ((explains || state.ready() || state.exited()) && !state.text().equals(lastPrinted.get(i))) {
+                if ((explains || state.ready() || state.exited())
+                        && !state.text().equals(lastPrinted.get(i))) {
                     lastPrinted.set(i, state.text());
                     console.print(String.format(
                             Locale.ROOT, "  %5.1f s  broker %d: %s%n", seconds, target.id(), state.text()));

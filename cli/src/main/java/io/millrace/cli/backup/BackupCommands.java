@@ -281,10 +281,8 @@ public final class BackupCommands extends CommandGroup {
                         client, directory, console, progress, options, new RestoreJournal(client, identity));
                 restore.check(topics, point.state());
                 if (until != null) {
-                    console.warn(
-                            List.of(
-                                    "--until can split transactions, and cut off the output of work that groups,"
- + " routes and the scheduler have recorded as done"));
+                    console.warn(List.of("--until can split transactions, and cut off the output of work that groups,"
+                            + " routes and the scheduler have recorded as done"));
                 }
                 restore.run(topics, point.state(), skipSchemas ? null : point.schemas());
                 console.report("restored " + Text.count(topics.size(), "topic", "topics") + " with " + progress.total()

@@ -1,8 +1,4 @@
 package io.millrace.cli.backup;
-import io.millrace.protocol.Bytes;
-import java.util.Objects;
-import java.util.function.Function;
-import java.util.function.Consumer;
 
 import com.google.protobuf.CodedOutputStream;
 import io.millrace.cli.backup.Manifest.RestorePoint;
@@ -16,11 +12,11 @@ import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.BackupAdmin.LogBounds;
 import io.millrace.client.admin.TopicDescription;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
 import java.io.Closeable;
 import java.io.IOException;
-
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,8 +24,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -133,7 +132,8 @@ final class BackupRun {
 
     private RestorePoint warnIfTransactional(RestorePoint point, String reason) {
         if (point.transactional()) {
-            context.warnings().accept("a transaction that committed during the backup can be partial, because " + reason);
+            context.warnings()
+                    .accept("a transaction that committed during the backup can be partial, because " + reason);
         }
         return point; // It shares the list of warnings.
     }
@@ -143,8 +143,9 @@ final class BackupRun {
         try (BackupDirectory.Output state = directory.create()) {
             client.backups().exportState(writerOf(state));
             List<TopicDescription> topics = listTopicsAgain(before);
-            List<List<LogBounds>> bounds =
-                    topics.stream().map(topic -> boundsOf(topic, this::stableBounds)).toList();
+            List<List<LogBounds>> bounds = topics.stream()
+                    .map(topic -> boundsOf(topic, this::stableBounds))
+                    .toList();
             List<SavedTopic> saved = new ArrayList<>();
             for (TopicDescription topic : topics) {
                 saved.add(copy(topic, bounds.get(saved.size())));
@@ -195,10 +196,14 @@ final class BackupRun {
     /** Copies what follows the reusable copy of a partition, up to the snapshot's high watermark. */
     private SavedLog copyTail(TopicPartition partition, @Nullable LogBounds bounds, SavedTopic copied)
             throws IOException, StaleSnapshotException {
-        if (bounds == null || (copied.isCompacted() && partition.partition() >= copied.partitions().size())) {
+        if (bounds == null
+                || (copied.isCompacted()
+                        && partition.partition() >= copied.partitions().size())) {
             throw new StaleSnapshotException("topic " + partition.topic() + " was created or changed during the run");
         }
-        long start = copied.isCompacted() ? copied.partitions().get(partition.partition()).end() : bounds.lastStable();
+        long start = copied.isCompacted()
+                ? copied.partitions().get(partition.partition()).end()
+                : bounds.lastStable();
         var tail = new TailCopy(
                 context,
                 partition,
@@ -210,7 +215,8 @@ final class BackupRun {
 
     /** Fails if a topic was recreated, and forgets the copies of deleted topics. */
     private List<TopicDescription> listTopicsAgain(List<TopicDescription> before) {
-        Map<String, UUID> uuids = before.stream().collect(Collectors.toMap(TopicDescription::name, TopicDescription::uuid));
+        Map<String, UUID> uuids =
+                before.stream().collect(Collectors.toMap(TopicDescription::name, TopicDescription::uuid));
         List<TopicDescription> topics = client.admin().listTopics(false);
         topics.forEach(topic -> requireSame(topic, uuids.getOrDefault(topic.name(), topic.uuid())));
         reusable.keySet().retainAll(topics.stream().map(TopicDescription::uuid).collect(Collectors.toSet()));
@@ -219,7 +225,12 @@ final class BackupRun {
 
     private RestorePoint pointOf(BackupDirectory.Output state, List<SavedTopic> topics) throws IOException {
         return new RestorePoint(
-                context.startedMillis(), state.finish(), topics, warnings, saveSchemas(), exists(TopicName.TRANSACTIONS));
+                context.startedMillis(),
+                state.finish(),
+                topics,
+                warnings,
+                saveSchemas(),
+                exists(TopicName.TRANSACTIONS));
     }
 
     private boolean exists(String internalTopic) {

@@ -1,5 +1,4 @@
 package io.millrace.cli.backup;
-import java.util.stream.Stream;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.protocol.record.Compression;
@@ -7,6 +6,7 @@ import io.millrace.protocol.record.CompressionTypes;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,7 +89,8 @@ record Manifest(String clusterId, List<StoredFile> points, int pruned, List<Save
      */
     record SavedLog(long start, long end, long currentAtMillis, List<Chunk> chunks) {
         SavedLog plus(SavedLog tail) {
-            List<Chunk> all = Stream.concat(chunks.stream(), tail.chunks.stream()).toList();
+            List<Chunk> all =
+                    Stream.concat(chunks.stream(), tail.chunks.stream()).toList();
             return new SavedLog(start, Math.max(end, tail.end), currentAtMillis, all);
         }
     }

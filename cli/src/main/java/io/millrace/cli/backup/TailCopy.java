@@ -1,22 +1,23 @@
 package io.millrace.cli.backup;
-import io.millrace.protocol.record.StoredRecord;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import java.util.Set;
-import java.util.HashMap;
-import java.io.IOException;
-import java.util.function.LongFunction;
-import java.io.OutputStream;
-import io.millrace.protocol.record.TransactionMarker;
-import io.millrace.protocol.Bytes;
-import io.millrace.client.common.MillraceException;
+
+import io.millrace.cli.backup.Manifest.Chunk;
 import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.record.TransactionMarker;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import io.millrace.protocol.record.RecordBatches;
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.protocol.TopicPartition;
-import io.millrace.cli.backup.Manifest.Chunk;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The copy of the last part of a log for one restore point (decision 071). It omits the transactions that have no

@@ -1,11 +1,12 @@
 package io.millrace.cli.mirror;
+
+import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Resource;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.List;
-import io.millrace.client.admin.SecurityAdmin;
 import java.util.function.Consumer;
-import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.security.Acl;
 
 /**
  * The writer of the translated ACLs. It records each rule before it creates it, and removes only recorded rules. A
@@ -27,7 +28,8 @@ final class AclCopier {
     /** Applies and reports the differences. The rules of other topics do not change. */
     void copy(Set<Acl> wanted, Set<String> topics, Consumer<String> report) {
         Set<Acl> existing = new TreeSet<>(target.listAcls());
-        List<Acl> added = wanted.stream().filter(rule -> !existing.contains(rule)).toList();
+        List<Acl> added =
+                wanted.stream().filter(rule -> !existing.contains(rule)).toList();
         List<Acl> removed = existing.stream()
                 .filter(rule -> rule.resourceType() != Resource.Type.TOPIC || topics.contains(rule.resourceName()))
                 .filter(rule -> !wanted.contains(rule) && clusterId.equals(copies.originOf(keyOf(rule))))
@@ -54,7 +56,8 @@ final class AclCopier {
     }
 
     private static void inBatches(List<Acl> rules, Acl.Permission permission, Consumer<List<Acl>> change) {
-        List<Acl> all = rules.stream().filter(rule -> rule.permission() == permission).toList();
+        List<Acl> all =
+                rules.stream().filter(rule -> rule.permission() == permission).toList();
         for (int from = 0; from < all.size(); from += REQUEST_RULES_MAX) {
             change.accept(all.subList(from, Math.min(all.size(), from + REQUEST_RULES_MAX)));
         }

@@ -1,19 +1,20 @@
 package io.millrace.cli.mirror;
-import java.util.Collection;
-import java.util.TreeSet;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.function.Consumer;
-import java.util.Set;
+
 import io.millrace.cli.support.CliException;
-import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.security.Principal;
-import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclPermissionType;
 import org.apache.kafka.common.resource.PatternType;
 import org.apache.kafka.common.resource.ResourceType;
-import org.apache.kafka.common.acl.AclPermissionType;
-import org.apache.kafka.common.acl.AclBinding;
 
 /**
  * The translation of the source's ACLs into rules that allow nothing that the source denies. It performs no I/O.
@@ -26,7 +27,8 @@ final class AclTranslator {
 
     private static final Set<ResourceType> COPIED_TYPES =
             Set.of(ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID);
-    private static final Set<Operation> READ_ONLY = Set.of(Operation.READ, Operation.DESCRIBE, Operation.DESCRIBE_CONFIGS);
+    private static final Set<Operation> READ_ONLY =
+            Set.of(Operation.READ, Operation.DESCRIBE, Operation.DESCRIBE_CONFIGS);
 
     private AclTranslator() {}
 
@@ -62,7 +64,8 @@ final class AclTranslator {
     static Set<Acl> readOnly(Set<Acl> rules) {
         Set<Acl> kept = new TreeSet<>();
         for (Acl rule : rules) {
-            if (rule.resourceType() != Resource.Type.TOPIC || rule.permission() == Acl.Permission.DENY
+            if (rule.resourceType() != Resource.Type.TOPIC
+                    || rule.permission() == Acl.Permission.DENY
                     || READ_ONLY.contains(rule.operation())) {
                 kept.add(rule);
             } else if (rule.operation() == Operation.ALL) {
@@ -93,7 +96,8 @@ final class AclTranslator {
     }
 
     private static List<Acl> narrow(Acl rule, Set<String> topics, Consumer<String> warn) {
-        if (rule.patternType() == Acl.PatternType.LITERAL && !rule.resourceName().equals(Acl.ANY)) {
+        if (rule.patternType() == Acl.PatternType.LITERAL
+                && !rule.resourceName().equals(Acl.ANY)) {
             return topics.contains(rule.resourceName()) ? List.of(rule) : List.of();
         }
         warn.accept("ACL " + rule + " is copied only for the mirrored topics that it matches");
@@ -104,7 +108,13 @@ final class AclTranslator {
     }
 
     private static Acl forTopic(Acl rule, Operation operation, String topic) {
-        return new Acl(rule.principal(), rule.host(), operation, rule.permission(), Resource.Type.TOPIC, topic,
+        return new Acl(
+                rule.principal(),
+                rule.host(),
+                operation,
+                rule.permission(),
+                Resource.Type.TOPIC,
+                topic,
                 Acl.PatternType.LITERAL);
     }
 
@@ -118,8 +128,12 @@ final class AclTranslator {
                 || rule.principal().equals(Principal.ANY_USER);
         boolean sharesName = name.equals(Acl.ANY)
                 || rule.appliesTo(new Resource(rule.resourceType(), name))
-                || (denial.pattern().patternType() != PatternType.LITERAL && rule.resourceName().startsWith(name));
-        boolean sharesType = denial.pattern().resourceType().name().equals(rule.resourceType().name());
+                || (denial.pattern().patternType() != PatternType.LITERAL
+                        && rule.resourceName().startsWith(name));
+        boolean sharesType = denial.pattern()
+                .resourceType()
+                .name()
+                .equals(rule.resourceType().name());
         return rule.permission() == Acl.Permission.ALLOW && sharesType && sharesUser && sharesName;
     }
 

@@ -1,5 +1,4 @@
 package io.millrace.cli.mirror;
-import io.millrace.protocol.security.Acl;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
@@ -9,6 +8,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Acl;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;

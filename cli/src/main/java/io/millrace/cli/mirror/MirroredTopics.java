@@ -1,7 +1,4 @@
 package io.millrace.cli.mirror;
-import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
-import java.util.Set;
 
 import io.millrace.cli.support.CliException;
 import io.millrace.client.MillraceClient;
@@ -21,10 +18,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**

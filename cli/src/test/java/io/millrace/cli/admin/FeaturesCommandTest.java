@@ -1,11 +1,11 @@
 package io.millrace.cli.admin;
-import java.util.List;
-import io.millrace.client.admin.FeatureDescription;
-import org.junit.jupiter.api.Test;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.client.admin.FeatureDescription;
 import io.millrace.client.admin.FeatureDescription.SupportedLevels;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 
 class FeaturesCommandTest {
     @Test

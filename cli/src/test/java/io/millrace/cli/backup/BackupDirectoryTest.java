@@ -95,7 +95,8 @@ class BackupDirectoryTest {
         StoredFile kept = write(new byte[2]);
         StoredFile unfinished = write(new byte[3]);
         write(new byte[4]);
-        StoredFile first = directory.write(new RestorePoint(1, state, topicWith(write(new byte[5])), List.of(), null, false));
+        StoredFile first =
+                directory.write(new RestorePoint(1, state, topicWith(write(new byte[5])), List.of(), null, false));
         StoredFile second = directory.write(new RestorePoint(2, state, topicWith(kept), List.of(), null, false));
         directory.replaceManifest(new Manifest("c", List.of(first, second), 0, topicWith(unfinished), true));
         PrunePlan plan = PrunePlan.of(directory, 1, OptionalLong.empty());

@@ -1,21 +1,22 @@
 package io.millrace.cli.backup;
-import io.millrace.protocol.Bytes;
-import java.util.TreeMap;
-import io.millrace.protocol.record.RecordBatch;
-import java.util.ArrayList;
-import io.millrace.protocol.record.TransactionMarker;
-import java.util.NavigableMap;
-import io.millrace.protocol.TopicPartition;
-import org.junit.jupiter.api.Test;
-import java.util.List;
-import org.junit.jupiter.api.io.TempDir;
-import io.millrace.protocol.record.RecordBatches;
-import io.millrace.protocol.record.RecordBatchBuilder;
-import java.nio.file.Path;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.millrace.cli.support.Console;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.Record;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class TailCopyTest {
     private final NavigableMap<Long, Bytes> log = new TreeMap<>();
@@ -76,7 +77,8 @@ class TailCopyTest {
     private List<Long> copy(long from, long to) throws Exception {
         var progress = new TransferProgress(Console.ofProcess(), Long.MAX_VALUE);
         var context = new PartitionCopy.Context(directory, progress, () -> 0, 0, warning -> {});
-        var tail = new TailCopy(context, new TopicPartition("t", 0), it -> log.ceilingEntry(it).getValue(), from, to);
+        var tail = new TailCopy(
+                context, new TopicPartition("t", 0), it -> log.ceilingEntry(it).getValue(), from, to);
         List<Long> offsets = new ArrayList<>();
         for (var chunk : tail.run()) {
             directory.read(chunk.file(), Record.parser(), it -> offsets.add(it.getOffset()));

@@ -1,21 +1,23 @@
 package io.millrace.cli.mirror;
-import java.util.List;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.protocol.security.Acl;
 import java.util.ArrayList;
-import org.junit.jupiter.params.provider.CsvSource;
+import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.api.Test;
 import java.util.stream.Stream;
-import org.apache.kafka.common.resource.ResourcePattern;
-import org.apache.kafka.common.resource.PatternType;
-import org.apache.kafka.common.resource.ResourceType;
-import org.apache.kafka.common.acl.AclPermissionType;
-import org.apache.kafka.common.acl.AclOperation;
 import org.apache.kafka.common.acl.AccessControlEntry;
 import org.apache.kafka.common.acl.AclBinding;
-import io.millrace.protocol.security.Acl;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourceType;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class AclTranslatorTest {
     private final List<String> warnings = new ArrayList<>();
@@ -26,7 +28,8 @@ class AclTranslatorTest {
                 .map(rule -> rule.split(" ", -1))
                 .map(it -> new AclBinding(
                         new ResourcePattern(ResourceType.valueOf(it[4]), it[6], PatternType.valueOf(it[5])),
-                        new AccessControlEntry(it[1], it[2], AclOperation.valueOf(it[3]), AclPermissionType.valueOf(it[0]))))
+                        new AccessControlEntry(
+                                it[1], it[2], AclOperation.valueOf(it[3]), AclPermissionType.valueOf(it[0]))))
                 .toList();
         return AclTranslator.translate(bindings, Set.of("orders", "payments"), warnings::add);
     }
@@ -41,22 +44,25 @@ class AclTranslatorTest {
                 "ALLOW User:a * WRITE TRANSACTIONAL_ID PREFIXED app-");
 
         assertThat(rules).hasSize(5);
-        assertThat(AclTranslator.readOnly(rules)).map(Acl::toString).containsExactlyInAnyOrder(
-                "ALLOW User:a READ on TOPIC 'orders' from 10.0.0.1",
-                "ALLOW User:a READ on TOPIC 'payments' from 10.0.0.1",
-                "DENY User:a ALL on TOPIC 'payments'",
-                "ALLOW User:a WRITE on TRANSACTIONAL_ID prefix 'app-'");
+        assertThat(AclTranslator.readOnly(rules))
+                .map(Acl::toString)
+                .containsExactlyInAnyOrder(
+                        "ALLOW User:a READ on TOPIC 'orders' from 10.0.0.1",
+                        "ALLOW User:a READ on TOPIC 'payments' from 10.0.0.1",
+                        "DENY User:a ALL on TOPIC 'payments'",
+                        "ALLOW User:a WRITE on TRANSACTIONAL_ID prefix 'app-'");
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {
-        "ALLOW User:a 10.0.0.0/8 READ TOPIC LITERAL orders",
-        "ALLOW User:a ::1 READ TOPIC LITERAL orders",
-        "ALLOW User:a  READ TOPIC LITERAL orders",
-        "ALLOW Group:staff * READ TOPIC LITERAL orders",
-        "ALLOW User:a * READ GROUP PREFIXED *",
-        "ALLOW User:a * ALTER CLUSTER LITERAL kafka-cluster"
-    })
+    @ValueSource(
+            strings = {
+                "ALLOW User:a 10.0.0.0/8 READ TOPIC LITERAL orders",
+                "ALLOW User:a ::1 READ TOPIC LITERAL orders",
+                "ALLOW User:a  READ TOPIC LITERAL orders",
+                "ALLOW Group:staff * READ TOPIC LITERAL orders",
+                "ALLOW User:a * READ GROUP PREFIXED *",
+                "ALLOW User:a * ALTER CLUSTER LITERAL kafka-cluster"
+            })
     void ruleWithoutAnEquivalentIsReported(String rule) {
         assertThat(translate(rule)).isEmpty();
         assertThat(warnings).singleElement().asString().contains("is not copied");
@@ -81,6 +87,7 @@ class AclTranslatorTest {
 
     @Test
     void skippedDenialKeepsOtherDenials() {
-        assertThat(translate("DENY Group:g * ALL GROUP LITERAL *", "DENY User:a * ALL GROUP LITERAL *")).hasSize(1);
+        assertThat(translate("DENY Group:g * ALL GROUP LITERAL *", "DENY User:a * ALL GROUP LITERAL *"))
+                .hasSize(1);
     }
 }

@@ -1,11 +1,11 @@
 package io.millrace.client.admin;
-import java.time.Duration;
-import java.util.Optional;
-import java.util.Map;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**

@@ -1,6 +1,7 @@
 package io.millrace.client.queue;
-import java.util.Optional;
+
 import java.time.Duration;
+import java.util.Optional;
 
 /**
  * The progress of a share group over all partitions that the caller may describe. Immutable.

@@ -33,9 +33,8 @@ final class Chaos implements AutoCloseable {
 
     private static final int BROKERS = 3;
 
-/** The broker whose resources are sampled. A restart would hide a leak. */
-static final int SAMPLED_BROKER = 1;
-
+    /** The broker whose resources are sampled. A restart would hide a leak. */
+    static final int SAMPLED_BROKER = 1;
 
     /**
      * How long after a fault ends a gap is still attributed to it, to allow for elections and leader discovery by
@@ -72,7 +71,7 @@ static final int SAMPLED_BROKER = 1;
     private volatile Optional<TieredLoad> tiered = Optional.empty();
 
     private volatile Optional<ResourceUsage> resources = Optional.empty();
-private final ProxiedCluster proxied;
+    private final ProxiedCluster proxied;
     private final NetworkProxy network;
     private final ProcessCluster cluster;
     /** Present in a secure run. */
@@ -130,7 +129,9 @@ private final ProxiedCluster proxied;
         tiered = Optional.of(new TieredLoad(directory, cluster, seed));
     }
 
-void sampleResources() { resources = Optional.of(new ResourceUsage(cluster, SAMPLED_BROKER, directory)); }
+    void sampleResources() {
+        resources = Optional.of(new ResourceUsage(cluster, SAMPLED_BROKER, directory));
+    }
 
     /**
      * Runs the fault plan and returns whether all checks passed.
@@ -181,7 +182,7 @@ void sampleResources() { resources = Optional.of(new ResourceUsage(cluster, SAMP
                 startNanos = System.nanoTime(); // the fault plan starts now
             }
             resources.ifPresent(usage -> usage.start(millis));
-for (Step step : steps()) {
+            for (Step step : steps()) {
                 superviseUntil(step.atMillis());
                 if (step.begins()) {
                     begin(step.fault());
@@ -205,7 +206,9 @@ for (Step step : steps()) {
                 outageMillis = reportAvailability(load, GAP_MILLIS_MIN + 1e3 * partitions / recordsPerSecond);
             }
             load.stop();
-            awaitAgreement(); resources.ifPresent(ResourceUsage::print); if (tiered.isPresent()) {
+            awaitAgreement();
+            resources.ifPresent(ResourceUsage::print);
+            if (tiered.isPresent()) {
                 tiered.get().awaitUploads();
             }
             if (consumers > 0) {
@@ -534,7 +537,8 @@ for (Step step : steps()) {
 
     @Override
     public void close() throws IOException {
-        resources.ifPresent(ResourceUsage::close); members.close();
+        resources.ifPresent(ResourceUsage::close);
+        members.close();
         kafkaClients.close();
         transfers.ifPresent(Transfers::close);
         queueLoad.ifPresent(QueueLoad::close);

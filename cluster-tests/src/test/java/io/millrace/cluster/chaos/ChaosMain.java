@@ -58,7 +58,8 @@ final class ChaosMain {
     private boolean kafka;
     private boolean transactions;
     private boolean queues;
-    private boolean tiered; private boolean resources;
+    private boolean tiered;
+    private boolean resources;
 
     private ChaosMain() {}
 
@@ -84,7 +85,8 @@ final class ChaosMain {
                 case "--kafka" -> kafka = true;
                 case "--transactions" -> transactions = true;
                 case "--queues" -> queues = true;
-                case "--tiered" -> tiered = true; case "--resources" -> resources = true;
+                case "--tiered" -> tiered = true;
+                case "--resources" -> resources = true;
                 case "--minutes" -> millis = number(option, remaining) * 60_000;
                 case "--seconds" -> millis = number(option, remaining) * 1_000;
                 case "--max-gap" -> gapMillisMax = number(option, remaining) * 1_000;
@@ -154,14 +156,18 @@ final class ChaosMain {
         if (tiered) {
             plan.addAll(FaultPlan.storeOutages(seed, millis));
         }
-        if (resources) { plan = FaultPlan.withoutKillsOf(Chaos.SAMPLED_BROKER, plan); }
-try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
+        if (resources) {
+            plan = FaultPlan.withoutKillsOf(Chaos.SAMPLED_BROKER, plan);
+        }
+        try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
             closeOnExit(run);
             if (tiered) {
                 run.useTieredStorage();
             }
-            if (resources) { run.sampleResources(); }
-return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
+            if (resources) {
+                run.sampleResources();
+            }
+            return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
         }
     }
 

@@ -1,25 +1,25 @@
 package io.millrace.cluster.chaos;
-import java.util.concurrent.atomic.AtomicLong;
-import java.time.Duration;
-import java.util.stream.IntStream;
-import io.millrace.protocol.KeyPartitioner;
-import io.millrace.protocol.TopicPartition;
-import io.millrace.cluster.ProcessCluster;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.TransactionalProducer;
-import java.util.LinkedHashMap;
-import java.util.concurrent.locks.LockSupport;
-import java.util.Map;
+import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.Gaps;
 import io.millrace.protocol.Bytes;
-
-import io.millrace.client.common.MillraceException;
-import io.millrace.client.consumer.OffsetAndMetadata;
-import io.millrace.client.consumer.ConsumerSettings;
-import io.millrace.client.MillraceClient;
-import java.util.List;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.TopicPartition;
+import java.time.Duration;
 import java.util.ArrayList;
-import io.millrace.client.admin.Admin;
-import io.millrace.client.consumer.Consumer;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 
 /**
  * A light load on the controller and on every group and transaction coordinator, which measures how long each
@@ -42,8 +42,10 @@ final class CoordinatorProbes {
     CoordinatorProbes(ProcessCluster cluster) {
         Admin admin = cluster.client().admin();
         admin.createTopic(TOPIC, 1, 3);
-        repeat("metadata change", () -> admin.alterTopic(
-                TOPIC, Map.of("retention.ms", Long.toString(System.currentTimeMillis())), List.of()));
+        repeat(
+                "metadata change",
+                () -> admin.alterTopic(
+                        TOPIC, Map.of("retention.ms", Long.toString(System.currentTimeMillis())), List.of()));
         MillraceClient groups = cluster.client();
         MillraceClient transactions = cluster.client();
         for (int coordinator = 0; coordinator < COORDINATORS; coordinator++) {
@@ -99,7 +101,8 @@ final class CoordinatorProbes {
         long now = System.nanoTime();
         threads.forEach(LockSupport::unpark);
         probes.forEach(probe -> ProcessCluster.await(
-                "each " + probe.kind() + " succeeds", () -> probe.succeededNanos().get() > now));
+                "each " + probe.kind() + " succeeds",
+                () -> probe.succeededNanos().get() > now));
     }
 
     /** Returns the longest operation of each kind that overlaps the period. */

@@ -47,9 +47,20 @@ final class FaultPlan {
     }
 
     /** Returns the plan with each kill of the broker replaced by a pause. */
-static List<Fault> withoutKillsOf(int broker, List<Fault> plan) { return plan.stream().map(fault -> fault.kind() == Fault.Kind.KILL && fault.broker() == broker ? new Fault(Fault.Kind.PAUSE, fault.beginMillis(), fault.endMillis() - fault.beginMillis(), List.of(broker), false) : fault).toList(); }
+    static List<Fault> withoutKillsOf(int broker, List<Fault> plan) {
+        return plan.stream()
+                .map(fault -> fault.kind() == Fault.Kind.KILL && fault.broker() == broker
+                        ? new Fault(
+                                Fault.Kind.PAUSE,
+                                fault.beginMillis(),
+                                fault.endMillis() - fault.beginMillis(),
+                                List.of(broker),
+                                false)
+                        : fault)
+                .toList();
+    }
 
-/** Generates store outages that do not overlap. The first minute has a short one of each kind. */
+    /** Generates store outages that do not overlap. The first minute has a short one of each kind. */
     static List<Fault> storeOutages(long seed, long millis) {
         Random random = new Random(~seed);
         List<Fault.Kind> kinds = Arrays.asList(Fault.Kind.STORE_DOWN, Fault.Kind.STORE_HANGS, Fault.Kind.STORE_DENIES);

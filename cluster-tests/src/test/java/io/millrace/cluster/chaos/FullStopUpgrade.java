@@ -1,33 +1,33 @@
 package io.millrace.cluster.chaos;
-import java.util.Map;
-import java.util.Set;
-import java.time.Duration;
-import java.nio.file.Path;
-import io.millrace.client.queue.QueueConsumer;
-import io.millrace.client.queue.QueueMessage;
-import io.millrace.client.MillraceClient;
-import java.io.IOException;
-import io.millrace.client.producer.Producer;
-import io.millrace.client.consumer.PartitionReader;
-import java.util.Objects;
-import java.util.ArrayList;
-import io.millrace.cluster.ProcessCluster;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.TransactionalProducer;
-import io.millrace.protocol.TopicPartition;
-import io.millrace.client.producer.TransactionSettings;
-import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.consumer.FetchedRecords;
-import io.millrace.client.consumer.ConsumerSettings;
-import java.util.Optional;
-import io.millrace.protocol.Bytes;
-import io.millrace.client.consumer.OffsetAndMetadata;
-import java.nio.file.Files;
-import io.millrace.client.consumer.Consumer;
 
 import static io.millrace.cluster.chaos.UpgradedCluster.IDS;
 
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.TransactionSettings;
+import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 
 /** An upgrade from 1.0.0 with a full stop. The clients, and their open transactions, outlive the stop. */
 final class FullStopUpgrade {
@@ -52,7 +52,9 @@ final class FullStopUpgrade {
         begin("aborted").abortTransaction();
         TransactionalProducer open = begin("open");
         begin("abandoned");
-        client.scheduler().schedule(record("reminders", "k", "tomorrow"), Duration.ofDays(1)).join();
+        client.scheduler()
+                .schedule(record("reminders", "k", "tomorrow"), Duration.ofDays(1))
+                .join();
         awaitValues("routed", "acknowledged", "waiting");
         awaitValues("table", "kept", "latest");
         List<Object> before = describeState();
@@ -65,7 +67,9 @@ final class FullStopUpgrade {
         cluster.startOld(3);
         cluster.awaitHealthy();
 
-        client.scheduler().schedule(record("reminders", "k", "soon"), Duration.ofSeconds(20)).join();
+        client.scheduler()
+                .schedule(record("reminders", "k", "soon"), Duration.ofSeconds(20))
+                .join();
         IDS.forEach(id -> cluster.brokers.process(id).orElseThrow().destroy());
         for (int id : IDS) {
             // 1.0.0 can reach its shutdown timeout, and then exits with code 1.
@@ -173,7 +177,10 @@ final class FullStopUpgrade {
     private void consume(long startOffset, long endOffset) {
         try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("billing"))) {
             consumer.subscribe("orders");
-            cluster.checkEqual("the group's offset", consumer.poll(ProcessCluster.TIMEOUT).get(0).offset(), startOffset);
+            cluster.checkEqual(
+                    "the group's offset",
+                    consumer.poll(ProcessCluster.TIMEOUT).get(0).offset(),
+                    startOffset);
             consumer.commitSync(Map.of(ORDERS, new OffsetAndMetadata(endOffset, "")));
         }
     }
@@ -192,7 +199,9 @@ final class FullStopUpgrade {
             long end = reader.offsets().join().latest();
             for (long next = 0; next < end; ) {
                 FetchedRecords fetched = reader.fetch(next).join();
-                fetched.records().forEach(each -> values.add(Objects.requireNonNull(each.value()).toUtf8()));
+                fetched.records()
+                        .forEach(each ->
+                                values.add(Objects.requireNonNull(each.value()).toUtf8()));
                 next = fetched.nextOffset();
             }
             return values.equals(List.of(expected));

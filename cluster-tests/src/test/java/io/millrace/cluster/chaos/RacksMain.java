@@ -1,28 +1,29 @@
 package io.millrace.cluster.chaos;
+
 import io.millrace.client.MillraceClient;
-import java.util.function.IntFunction;
-import java.util.function.BooleanSupplier;
-import java.util.List;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.BrokerListing;
+import io.millrace.client.admin.QuorumDescription;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.admin.TopicDescription.PartitionDescription;
+import io.millrace.cluster.ProcessCluster;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.io.IOException;
-import java.util.Optional;
-import java.nio.file.Path;
-import io.millrace.cluster.ProcessCluster;
-import java.time.LocalTime;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.Map;
-import java.util.Collections;
-import java.time.ZoneId;
-import java.util.function.Predicate;
-import java.util.concurrent.locks.LockSupport;
-import io.millrace.client.admin.TopicDescription.PartitionDescription;
-import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.admin.QuorumDescription;
-import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.Admin;
 
 /**
  * The scenario of {@code .ci/racks}, which creates the network namespaces. The largest rack starts alone, so it has the
@@ -104,7 +105,8 @@ final class RacksMain {
         measure("restore the rack", load, probes, () -> {
             setLinks("up");
             start(FIRST_RACK);
-            awaitPartitions("are in sync", partition -> partition.inSyncReplicas().size() == REPLICAS);
+            awaitPartitions(
+                    "are in sync", partition -> partition.inSyncReplicas().size() == REPLICAS);
         });
         measure("add a broker", load, probes, this::addBroker);
         measure("decommission a voter", load, probes, this::decommissionVoter);
@@ -137,7 +139,9 @@ final class RacksMain {
         log("starting brokers " + brokers);
         // Bootstrapping needs a majority of the seeds, so only the first rack is listed.
         String options = "-Xmx512m -Dmillrace.cluster.seeds="
-                + FIRST_RACK.stream().map(id -> hostOf(id) + ":" + cluster.httpPort(id)).collect(Collectors.joining(","));
+                + FIRST_RACK.stream()
+                        .map(id -> hostOf(id) + ":" + cluster.httpPort(id))
+                        .collect(Collectors.joining(","));
         for (int id : brokers) {
             cluster.startThrough(id, List.of("nsenter", "--net=/run/netns/broker" + id), options);
         }
@@ -148,7 +152,10 @@ final class RacksMain {
     /** The first rack leads the internal topics, so the controller may have given it no leader of the load. */
     private void leadFromFirstRack() {
         for (PartitionDescription partition : admin.describeTopic(Load.topic()).partitions()) {
-            int replica = partition.replicas().stream().filter(FIRST_RACK::contains).findFirst().orElseThrow();
+            int replica = partition.replicas().stream()
+                    .filter(FIRST_RACK::contains)
+                    .findFirst()
+                    .orElseThrow();
             if (partition.partition() % 2 == 0 && partition.leader().orElse(0) != replica) {
                 admin.transferLeader(Load.topic(), partition.partition(), replica);
             }
@@ -166,7 +173,11 @@ final class RacksMain {
 
     private static void setLinks(String state) throws IOException, InterruptedException {
         for (int id : FIRST_RACK) {
-            if (new ProcessBuilder("ip", "link", "set", "veth" + id, state).inheritIO().start().waitFor() != 0) {
+            if (new ProcessBuilder("ip", "link", "set", "veth" + id, state)
+                            .inheritIO()
+                            .start()
+                            .waitFor()
+                    != 0) {
                 throw new IOException("Cannot set the link of broker " + id + " " + state);
             }
         }
@@ -184,9 +195,13 @@ final class RacksMain {
     }
 
     private void decommissionVoter() throws Exception {
-        int id = voters().stream().filter(voter -> rackOf(voter) == rackOf(ADDED_BROKER)).findFirst().orElseThrow();
+        int id = voters().stream()
+                .filter(voter -> rackOf(voter) == rackOf(ADDED_BROKER))
+                .findFirst()
+                .orElseThrow();
         var command = CompletableFuture.supplyAsync(() -> cluster.administer("broker", "decommission", "" + id));
-        poll("broker " + id + " is drained",
+        poll(
+                "broker " + id + " is drained",
                 () -> command.isDone() || (broker(id).replicas() == 0 && !voters().contains(id)));
         log("stopping broker " + id);
         cluster.stop(id);
@@ -206,10 +221,11 @@ final class RacksMain {
     }
 
     private void awaitPartitions(String state, Predicate<PartitionDescription> condition) {
-        List<String> topics = admin.listTopics(true).stream().map(TopicDescription::name).toList();
-        topics.forEach(topic -> poll(
-                "the partitions of " + topic + " " + state,
-                () -> admin.describeTopic(topic).partitions().stream().allMatch(condition)));
+        List<String> topics =
+                admin.listTopics(true).stream().map(TopicDescription::name).toList();
+        topics.forEach(topic ->
+                poll("the partitions of " + topic + " " + state, () -> admin.describeTopic(topic).partitions().stream()
+                        .allMatch(condition)));
         log("the partitions of " + topics + " " + state);
     }
 
@@ -241,16 +257,22 @@ final class RacksMain {
     }
 
     private BrokerListing broker(int id) {
-        return admin.listBrokers().stream().filter(broker -> broker.id() == id).findFirst().orElseThrow();
+        return admin.listBrokers().stream()
+                .filter(broker -> broker.id() == id)
+                .findFirst()
+                .orElseThrow();
     }
 
     /** Returns the voters, including those that are joining or leaving. */
     private List<Integer> voters() {
-        return admin.listVoters().members().stream().map(QuorumDescription.Member::brokerId).toList();
+        return admin.listVoters().members().stream()
+                .map(QuorumDescription.Member::brokerId)
+                .toList();
     }
 
     private static boolean isSpread(List<Integer> brokers) {
-        return brokers.size() == REPLICAS && brokers.stream().map(RacksMain::rackOf).distinct().count() == REPLICAS;
+        return brokers.size() == REPLICAS
+                && brokers.stream().map(RacksMain::rackOf).distinct().count() == REPLICAS;
     }
 
     private static String hostOf(int broker) {

@@ -1,15 +1,15 @@
 package io.millrace.cluster.chaos;
-import java.time.Duration;
-import io.millrace.cluster.ProcessCluster;
-import io.millrace.client.common.MillraceException;
-import java.util.Optional;
-import java.util.Map;
-import java.nio.file.Path;
-import io.millrace.cluster.chaos.audit.Audit;
 
 import static io.millrace.cluster.chaos.UpgradedCluster.IDS;
 
+import io.millrace.client.common.MillraceException;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.chaos.audit.Audit;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /** A rolling upgrade, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
 final class RollingUpgrade {

@@ -1,5 +1,4 @@
 package io.millrace.cluster.chaos;
-import java.time.Duration;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
@@ -16,6 +15,7 @@ import io.millrace.cluster.chaos.audit.TransferAudit.Transfer;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

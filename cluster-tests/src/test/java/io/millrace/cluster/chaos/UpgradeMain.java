@@ -1,4 +1,5 @@
 package io.millrace.cluster.chaos;
+
 import java.nio.file.Path;
 
 /**

@@ -1,16 +1,17 @@
 package io.millrace.cluster.chaos;
-import java.util.Optional;
-import java.util.regex.Pattern;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.util.stream.Stream;
-import java.io.IOException;
+
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
-import java.util.List;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.concurrent.locks.LockSupport;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Three secure brokers that each run an old build or this one, with the steps of {@code docs/guides/upgrade.md}. */
 final class UpgradedCluster {
@@ -54,7 +55,9 @@ final class UpgradedCluster {
 
     /** Starts this build with the same configuration file, and with an object store. */
     void startNew(int id) throws IOException {
-        brokers.start(id, "-Dmillrace.remote-storage.url=" + directory.resolve("store").toUri());
+        brokers.start(
+                id,
+                "-Dmillrace.remote-storage.url=" + directory.resolve("store").toUri());
     }
 
     void stop(int id) throws InterruptedException {
@@ -71,7 +74,8 @@ final class UpgradedCluster {
         IDS.forEach(brokers::awaitReady);
         ProcessCluster.await("no broker reports a health problem", () -> {
             LockSupport.parkNanos(250_000_000);
-            var health = client.admin().describeHealth(client.admin().describeCluster().brokers());
+            var health = client.admin()
+                    .describeHealth(client.admin().describeCluster().brokers());
             return health.size() == IDS.size()
                     && health.values().stream().allMatch(each -> each.problems().isEmpty());
         });
@@ -93,7 +97,9 @@ final class UpgradedCluster {
     }
 
     Path schemaFile() throws IOException {
-        return Files.writeString(directory.resolve("payment.avsc"), """
+        return Files.writeString(
+                directory.resolve("payment.avsc"),
+                """
                 {"type": "record", "name": "Payment", "fields": [{"name": "amount", "type": "long"}]}
                 """);
     }
@@ -112,11 +118,10 @@ final class UpgradedCluster {
         expect(0, "", "produce payments --schema payments-value --file", brokers.write("{\"amount\": 250}\n"));
         expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end");
         for (int id : IDS) {
-            ProcessCluster.await(
-                    "broker " + id + " has deleted an uploaded segment",
-                    () -> brokers.partition(id, topic, 0)
-                            .filter(status -> status.findPath("localStartOffset").asLong() > 0)
-                            .isPresent());
+            ProcessCluster.await("broker " + id + " has deleted an uploaded segment", () -> brokers.partition(
+                            id, topic, 0)
+                    .filter(status -> status.findPath("localStartOffset").asLong() > 0)
+                    .isPresent());
         }
         log("the oldest records of " + topic + " are only in the store");
     }
@@ -124,9 +129,8 @@ final class UpgradedCluster {
     /** Retries can hide a message that the other build cannot parse, but the log shows it. */
     void checkLogs() {
         for (int id : IDS) {
-            List<String> errors = brokers.log(id).lines()
-                    .filter(LOGGED_ERROR.asPredicate())
-                    .toList();
+            List<String> errors =
+                    brokers.log(id).lines().filter(LOGGED_ERROR.asPredicate()).toList();
             checkEqual("the errors of broker " + id, errors, List.of());
         }
     }
@@ -150,7 +154,8 @@ final class UpgradedCluster {
     /** Waits until a broker that was just started has exited with this error. It also starts a new log. */
     void awaitRefusal(int id, String error) throws Exception {
         int exitCode = ProcessCluster.awaitExit(brokers.process(id).orElseThrow());
-        Optional<String> found = brokers.log(id).lines().filter(line -> line.contains(error)).findFirst();
+        Optional<String> found =
+                brokers.log(id).lines().filter(line -> line.contains(error)).findFirst();
         log("broker " + id + " exited with code " + exitCode + ": " + found.orElse(""));
         check(exitCode != 0 && found.isPresent(), "expected the error '" + error + "'");
         Files.move(brokers.outputOf(id), directory.resolve("broker-" + id + ".out." + ++refusals));

@@ -23,8 +23,6 @@ public interface BrokerConfiguration {
      */
     Optional<String> validate(Map<String, String> settings);
 
-    
-
     /** Returns the defaults of the topic settings that follow the broker's configuration. */
     Map<Setting<?>, Long> topicSettingDefaults();
 }

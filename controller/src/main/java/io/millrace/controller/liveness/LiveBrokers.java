@@ -17,7 +17,10 @@ import java.util.TreeSet;
  *     resort
  * @param withoutStore the reachable brokers that have no object store, including those that are still starting
  */
-public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, NavigableSet<Integer> fullDisks, NavigableSet<Integer> withoutStore) {
+public record LiveBrokers(
+        NavigableMap<Integer, NavigableSet<String>> members,
+        NavigableSet<Integer> fullDisks,
+        NavigableSet<Integer> withoutStore) {
     public static final LiveBrokers NONE = new LiveBrokers(new TreeMap<>());
 
     public LiveBrokers {
@@ -28,14 +31,16 @@ public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, N
             }
         }
         members = Collections.unmodifiableNavigableMap(copy);
-        fullDisks = Collections.unmodifiableNavigableSet(new TreeSet<>(fullDisks)); withoutStore = Collections.unmodifiableNavigableSet(new TreeSet<>(withoutStore));
+        fullDisks = Collections.unmodifiableNavigableSet(new TreeSet<>(fullDisks));
+        withoutStore = Collections.unmodifiableNavigableSet(new TreeSet<>(withoutStore));
     }
 
     /** Creates an instance without information about disks and stores. */
     public LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members) {
-        this(members, Collections.emptyNavigableSet(), Collections.emptyNavigableSet()); }
+        this(members, Collections.emptyNavigableSet(), Collections.emptyNavigableSet());
+    }
 
- public LiveBrokers withFullDisks(NavigableSet<Integer> brokers) {
+    public LiveBrokers withFullDisks(NavigableSet<Integer> brokers) {
         return new LiveBrokers(members, brokers, withoutStore);
     }
 

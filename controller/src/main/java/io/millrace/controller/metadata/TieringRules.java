@@ -1,10 +1,10 @@
 package io.millrace.controller.metadata;
-import java.util.Set;
 
 import io.millrace.controller.setting.Setting;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 
 /**
  * The rules for a change of a topic's tiering settings, and of the other settings of feature level 2.
@@ -59,7 +59,8 @@ public record TieringRules(int featureLevel, Set<Integer> brokersWithoutStore, M
         }
         if (settings.isTiered()) {
             if (!wasTiered && !brokersWithoutStore.isEmpty()) {
-                throw new IllegalArgumentException("remote.storage.enable=true needs an object store on every broker." + " Set millrace.remote-storage.url on brokers " + brokersWithoutStore + ", and restart them");
+                throw new IllegalArgumentException("remote.storage.enable=true needs an object store on every broker."
+                        + " Set millrace.remote-storage.url on brokers " + brokersWithoutStore + ", and restart them");
             }
             checkLocalLimit(settings, TopicSetting.LOCAL_RETENTION_MS, TopicSetting.RETENTION_MS);
             checkLocalLimit(settings, TopicSetting.LOCAL_RETENTION_BYTES, TopicSetting.RETENTION_BYTES);

@@ -1,11 +1,12 @@
 package io.millrace.controller.placement;
+
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
-import java.util.List;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.stream.Stream;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** The rule that lets a Raft group keep its majority when any one rack is lost. Pure. */
 public final class RackSpread {
@@ -24,7 +25,8 @@ public final class RackSpread {
         }
         List<Integer> chosen = new ArrayList<>();
         Map<String, Integer> countByRack = new HashMap<>();
-        for (int broker : Stream.concat(members.stream(), candidates.stream()).distinct().toList()) {
+        for (int broker :
+                Stream.concat(members.stream(), candidates.stream()).distinct().toList()) {
             boolean fits = metadata.broker(broker)
                     .flatMap(BrokerRegistration::rack)
                     .map(rack -> countByRack.merge(rack, 1, Integer::sum) <= members.size() / 2)

@@ -1,5 +1,4 @@
 package io.millrace.controller.quorum;
-import io.millrace.controller.placement.RackSpread;
 
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
@@ -9,6 +8,7 @@ import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.placement.RackSpread;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -59,7 +59,9 @@ public final class QuorumPlanner {
         }
         NavigableSet<Integer> target =
                 plan(quorum.target(), quorum.excluded(), lost, quorum.target().size());
-        if (target.equals(quorum.voters()) && live.containsAll(target) && quorum.recovering().isEmpty()) {
+        if (target.equals(quorum.voters())
+                && live.containsAll(target)
+                && quorum.recovering().isEmpty()) {
             List<Integer> candidates = candidates(quorum.excluded(), target);
             target = new TreeSet<>(RackSpread.spread(metadata, List.copyOf(target), candidates));
         }

@@ -1,11 +1,11 @@
 package io.millrace.controller.metadata;
-import java.util.Set;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.regex.Pattern;
@@ -36,7 +36,8 @@ class TieringRulesTest {
             2 | true  | TIERED remote.restore.source=a | TIERED                   | cannot be changed
             """)
     void changeIsChecked(int level, boolean hasStore, String before, String after, @Nullable String error) {
-        TieringRules rules = new TieringRules(level, hasStore ? Set.of() : Set.of(2), Map.of(TopicSetting.RETENTION_MS, 100L));
+        TieringRules rules =
+                new TieringRules(level, hasStore ? Set.of() : Set.of(2), Map.of(TopicSetting.RETENTION_MS, 100L));
         TopicMetadata topic = new TopicMetadata("t", 1, new UUID(0, 1), 1, List.of(List.of(1)), parse(before));
         if (error == null) {
             rules.checkAlter(topic, parse(after));

@@ -403,10 +403,13 @@ class ClusterReassignmentPlannerTest {
         Set<Integer> all = metadata.brokers().keySet();
         assertThat(startable(metadata, Set.of(1, 2, 3, 4, 5), Set.of())).isEmpty();
         assertThat(startable(metadata, Set.of(1, 2, 4, 5, 6, 7), Set.of())).isEmpty();
-        assertThat(ClusterReassignmentPlanner.plan(metadata, all, Set.of(6, 7), Set.of()).moves()).isEmpty();
+        assertThat(ClusterReassignmentPlanner.plan(metadata, all, Set.of(6, 7), Set.of())
+                        .moves())
+                .isEmpty();
 
         List<PlannedReassignment> moves = startable(metadata, all, Set.of());
         assertThat(moves).extracting(PlannedReassignment::to).containsExactly(List.of(1, 4, 6), List.of(2, 5, 7));
-        assertThat(startable(complete(begin(metadata, moves), moves.get(0)), all, Set.of())).isEmpty();
+        assertThat(startable(complete(begin(metadata, moves), moves.get(0)), all, Set.of()))
+                .isEmpty();
     }
 }

@@ -9,11 +9,9 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.api.ControllerResult.Submit;
-
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
-import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 

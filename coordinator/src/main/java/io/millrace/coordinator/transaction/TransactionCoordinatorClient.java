@@ -149,7 +149,8 @@ public final class TransactionCoordinatorClient {
         var command = command("").setPauseCommitsMillis(durationMillis).build();
         return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
                 .mapToObj(partition -> send(topic, partition, command, CommandKind.READ, deadlineMillis)
-                        .thenApply(reply -> expect(TypeCase.COMMIT_VERSION, reply).getCommitVersion()))
+                        .thenApply(
+                                reply -> expect(TypeCase.COMMIT_VERSION, reply).getCommitVersion()))
                 .reduce((first, second) -> first.thenCombine(
                         second, (some, more) -> some.isEmpty() || more.isEmpty() ? "" : some + " " + more))
                 .orElseThrow());

@@ -182,8 +182,6 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
         }
     }
 
-    
-
     @Override
     public Map<Setting<?>, Long> topicSettingDefaults() {
         return get().topicSettingDefaults();

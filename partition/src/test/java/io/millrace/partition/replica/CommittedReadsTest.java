@@ -268,12 +268,18 @@ class CommittedReadsTest {
             end(group, A, false);
             roll(group);
             compact(group, 1, "0:a=old", "2:c=old", "3:d=old", "6:b=new");
-Runnable onlyTheLastEmptyBatchRemains = () -> assertThat(fetch(group, 1, 0, LARGE, COMMITTED).batches().batches()).extracting(RecordBatch::lastOffset).containsExactly(3L, 6L, 10L);
+            Runnable onlyTheLastEmptyBatchRemains = () -> assertThat(
+                            fetch(group, 1, 0, LARGE, COMMITTED).batches().batches())
+                    .extracting(RecordBatch::lastOffset)
+                    .containsExactly(3L, 6L, 10L);
             // A round that started before the roll gives the same records, but does not include the marker.
-await(() -> { group.replica(1).tell(check); onlyTheLastEmptyBatchRemains.run(); });
+            await(() -> {
+                group.replica(1).tell(check);
+                onlyTheLastEmptyBatchRemains.run();
+            });
 
-restart(group);
-onlyTheLastEmptyBatchRemains.run();
+            restart(group);
+            onlyTheLastEmptyBatchRemains.run();
         }
     }
 

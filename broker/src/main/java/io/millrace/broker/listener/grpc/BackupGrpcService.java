@@ -1,6 +1,4 @@
 package io.millrace.broker.listener.grpc;
-import io.millrace.protocol.v1.PauseCommitsResponse;
-import io.millrace.protocol.v1.PauseCommitsRequest;
 
 import akka.grpc.javadsl.Metadata;
 import io.millrace.api.Apis;
@@ -10,6 +8,8 @@ import io.millrace.protocol.v1.ExportShareGroupResponse;
 import io.millrace.protocol.v1.ExportUsersRequest;
 import io.millrace.protocol.v1.ExportUsersResponse;
 import io.millrace.protocol.v1.ImportStateResponse;
+import io.millrace.protocol.v1.PauseCommitsRequest;
+import io.millrace.protocol.v1.PauseCommitsResponse;
 import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.ShareGroupBackup;

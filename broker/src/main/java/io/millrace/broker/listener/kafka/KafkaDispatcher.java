@@ -1,6 +1,4 @@
 package io.millrace.broker.listener.kafka;
-import io.millrace.shaded.kafka.common.message.DescribeUserScramCredentialsRequestData;
-import java.util.List;
 
 import io.millrace.api.metrics.KafkaApiMeters;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
@@ -16,6 +14,7 @@ import io.millrace.node.error.ApiError;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.shaded.kafka.common.message.DescribeUserScramCredentialsRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
@@ -27,6 +26,7 @@ import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.AbstractRequest;
 import io.millrace.shaded.kafka.common.requests.AbstractResponse;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -271,9 +271,9 @@ final class KafkaDispatcher {
             return failedProduce(produce, error);
         }
         if (body.data() instanceof DescribeUserScramCredentialsRequestData describe && describe.users() == null) {
-describe.setUsers(List.of()); // Kafka's error response fails on a request for all users.
-}
-AbstractResponse response = body.getErrorResponse(error);
+            describe.setUsers(List.of()); // Kafka's error response fails on a request for all users.
+        }
+        AbstractResponse response = body.getErrorResponse(error);
         if (response == null) {
             fail(CloseCause.REQUEST_FAILED, "its request with acks=0 failed: " + error.getMessage());
             return null;

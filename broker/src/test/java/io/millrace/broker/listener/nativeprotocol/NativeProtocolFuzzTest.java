@@ -27,10 +27,12 @@ class NativeProtocolFuzzTest {
             server.respond(client);
         }
 
-        if (server.registry.closeCount(CloseCause.UNKNOWN_PROTOCOL) + server.registry.closeCount(CloseCause.TLS_MISMATCH) > 0) {
-client.received().clear(); // The error is in the client's protocol, such as HTTP/1.
-}
-boolean handshakeRejected = false;
+        if (server.registry.closeCount(CloseCause.UNKNOWN_PROTOCOL)
+                        + server.registry.closeCount(CloseCause.TLS_MISMATCH)
+                > 0) {
+            client.received().clear(); // The error is in the client's protocol, such as HTTP/1.
+        }
+        boolean handshakeRejected = false;
         if (client.received().isReadable()) {
             assertThat(client.received().readInt()).isEqualTo(NativeHandshake.MAGIC);
             handshakeRejected =

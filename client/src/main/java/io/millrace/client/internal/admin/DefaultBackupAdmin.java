@@ -1,39 +1,39 @@
 package io.millrace.client.internal.admin;
-import io.millrace.client.consumer.FetchOptions;
-import java.util.concurrent.CompletableFuture;
-import java.time.Duration;
-import java.util.stream.IntStream;
-import java.util.List;
-import io.millrace.protocol.protobuf.ByteStrings;
-import io.millrace.protocol.v1.PauseCommitsRequest;
-import java.util.Map;
-import io.millrace.protocol.TopicName;
-import java.util.HashMap;
-import io.millrace.protocol.v1.FetchRequest;
-import io.millrace.protocol.v1.Isolation;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.common.ErrorCode;
+import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.StatusTranslator;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.BackupServiceGrpc;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;
+import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.PauseCommitsRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /** The implementation of {@link BackupAdmin}. Every request that it sends is safe to retry. */
 public final class DefaultBackupAdmin implements BackupAdmin {
@@ -72,7 +72,8 @@ public final class DefaultBackupAdmin implements BackupAdmin {
                 .setFormat(FetchRequest.Format.RECORD_BATCHES)
                 .setIsolation(Isolation.READ_UNCOMMITTED)
                 .setLinearizable(true);
-        return ByteStrings.toBytes(call(MessageServiceGrpc.getFetchMethod(), request.build()).getRecordBatches());
+        return ByteStrings.toBytes(
+                call(MessageServiceGrpc.getFetchMethod(), request.build()).getRecordBatches());
     }
 
     @Override

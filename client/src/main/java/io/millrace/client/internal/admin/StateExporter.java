@@ -1,6 +1,4 @@
 package io.millrace.client.internal.admin;
-import java.util.function.Function;
-import java.util.function.BiConsumer;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.common.ErrorCode;
@@ -43,7 +41,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * One export of a cluster's state. Scheduled messages must be exported after all positions, because a consumer's output
@@ -95,8 +95,11 @@ final class StateExporter {
     void exportOffsets() {
         var request = FetchOffsetsRequest.newBuilder().setLinearizable(true);
         readAll(
-                read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()).getGroupsList(),
-                group -> caller.read(GroupServiceGrpc.getFetchOffsetsMethod(), request.setGroup(group.getGroup()).build()),
+                read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance())
+                        .getGroupsList(),
+                group -> caller.read(
+                        GroupServiceGrpc.getFetchOffsetsMethod(),
+                        request.setGroup(group.getGroup()).build()),
                 (group, response) -> exportOffsets(group.getGroup(), response.getOffsetsList()));
     }
 
@@ -153,7 +156,7 @@ final class StateExporter {
         String lastId = lastScheduledIds.putIfAbsent(topic, "");
         if (lastId == null) {
             sink.accept(StateEntry.newBuilder()
-                .setScheduled(ScheduledBackup.newBuilder().setTopic(topic)));
+                    .setScheduled(ScheduledBackup.newBuilder().setTopic(topic)));
         } else {
             request.setPageToken(lastId); // A page token is the id of the last message, and ids only grow.
         }

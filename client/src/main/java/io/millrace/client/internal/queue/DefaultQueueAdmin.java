@@ -1,8 +1,4 @@
 package io.millrace.client.internal.queue;
-import java.util.Optional;
-import io.millrace.client.queue.ShareGroupTotals;
-import io.millrace.protocol.v1.ShareGroupPartition;
-import java.time.Duration;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.OffsetReset;
@@ -12,6 +8,7 @@ import io.millrace.client.queue.DeadLetter;
 import io.millrace.client.queue.QueueAdmin;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.client.queue.ShareGroupListing;
+import io.millrace.client.queue.ShareGroupTotals;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.DeleteShareGroupRequest;
@@ -24,10 +21,13 @@ import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** The implementation of {@link QueueAdmin}. */
 public final class DefaultQueueAdmin implements QueueAdmin {
@@ -64,7 +64,9 @@ public final class DefaultQueueAdmin implements QueueAdmin {
                 Optional.of(Duration.ofMillis(response.getOldestAgeMillis()))
                         .filter(it -> response.hasOldestAgeMillis()),
                 response.getOldestAgeIsLowerBound(),
-                partitions.stream().mapToLong(ShareGroupPartition::getDeadLettered).sum());
+                partitions.stream()
+                        .mapToLong(ShareGroupPartition::getDeadLettered)
+                        .sum());
     }
 
     @Override

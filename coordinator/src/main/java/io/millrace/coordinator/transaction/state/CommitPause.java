@@ -1,8 +1,9 @@
 package io.millrace.coordinator.transaction.state;
+
 import io.millrace.coordinator.format.TransactionReply;
-import java.util.Optional;
-import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.StateChange;
+import java.util.Optional;
 
 /**
  * A coordinator's pause of commit decisions for a backup (decision 071). It is not replicated, and it expires. The

@@ -433,7 +433,8 @@ public final class TransactionStateMachine
 
     private void resumeWaiters(String id) {
         for (DelayedRequests.Waiter waiter : delayed.take(id, nowMillis)) {
-            completions.add(new StateChange.Completion<>(waiter.key(), waiter.resume().get()));
+            completions.add(
+                    new StateChange.Completion<>(waiter.key(), waiter.resume().get()));
         }
     }
 

@@ -756,7 +756,9 @@ class TransactionStateMachineTest {
         assertThat(pause(1_000)).isEmpty();
         Object request = waitKey();
         writeMarkers();
-        assertThat(Objects.requireNonNull(completed.get(request)).getCommitVersion()).isNotEmpty().isEqualTo(pause(0));
+        assertThat(Objects.requireNonNull(completed.get(request)).getCommitVersion())
+                .isNotEmpty()
+                .isEqualTo(pause(0));
     }
 
     @Test
@@ -772,6 +774,9 @@ class TransactionStateMachineTest {
     }
 
     private String pause(int millis) {
-        return send(TransactionCommand.newBuilder().setPauseCommitsMillis(millis).build()).getCommitVersion();
+        return send(TransactionCommand.newBuilder()
+                        .setPauseCommitsMillis(millis)
+                        .build())
+                .getCommitVersion();
     }
 }

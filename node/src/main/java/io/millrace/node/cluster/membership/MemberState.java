@@ -20,7 +20,8 @@ record MemberState(
         Phase phase,
         boolean hostsController,
         boolean needsController,
-        boolean settled, boolean lacksStore) {
+        boolean settled,
+        boolean lacksStore) {
     /** The broker has not tried to join yet. */
     static final long NONE = -1;
 
@@ -70,6 +71,7 @@ record MemberState(
                         Phase.values()[phase],
                         (flags & 1) != 0,
                         (flags & 2) != 0,
-                        (flags & 4) != 0, (flags & 8) != 0);
+                        (flags & 4) != 0,
+                        (flags & 8) != 0);
     }
 }

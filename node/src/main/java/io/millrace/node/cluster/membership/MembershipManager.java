@@ -1,5 +1,4 @@
 package io.millrace.node.cluster.membership;
-import java.util.stream.Collectors;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -43,6 +42,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -80,7 +80,8 @@ public final class MembershipManager {
             PeerConnections peers,
             MetadataView metadata,
             BrokerLiveness liveness,
-            BooleanSupplier isInSync, boolean hasStore,
+            BooleanSupplier isInSync,
+            boolean hasStore,
             Consumer<MetadataReplica.Propose> proposer,
             CompletableFuture<?> shardRunning,
             ControllerProxy proxy,
@@ -200,7 +201,8 @@ public final class MembershipManager {
                 phase,
                 localController().isPresent(),
                 services.proxy.needsController(),
-                settled, !services.hasStore);
+                settled,
+                !services.hasStore);
     }
 
     /** Only a detached broker reads the result, so the partitions are not scanned while there is none. */
@@ -263,8 +265,11 @@ public final class MembershipManager {
                 .forEach(broker -> up.put(
                         broker.id().brokerId(),
                         new TreeSet<>(Set.of(broker.state().address()))));
-        NavigableSet<Integer> withoutStore = seen.live().stream().filter(broker -> broker.state().lacksStore()).map(broker -> broker.id().brokerId()).collect(Collectors.toCollection(TreeSet::new));
-services.liveness.publish(new LiveBrokers(up, new TreeSet<>(), withoutStore));
+        NavigableSet<Integer> withoutStore = seen.live().stream()
+                .filter(broker -> broker.state().lacksStore())
+                .map(broker -> broker.id().brokerId())
+                .collect(Collectors.toCollection(TreeSet::new));
+        services.liveness.publish(new LiveBrokers(up, new TreeSet<>(), withoutStore));
         services.proxy.setController(
                 rules.controllers(seen).stream().findFirst().flatMap(host -> {
                     PeerRoute route = routes.get(host.id().brokerId());

@@ -226,7 +226,8 @@ final class SimulatedMembership {
                 node.gossip.isEmpty() ? Phase.NOT_JOINED : joined,
                 up && node.rules.generation() > 0 && node.isOldest(),
                 requestIsWaiting,
-                node.live.values().stream().allMatch(LiveBroker::direct), false);
+                node.live.values().stream().allMatch(LiveBroker::direct),
+                false);
     }
 
     private void join(Node node, Node sponsor) {
