@@ -133,15 +133,22 @@ public final class TransactionCoordinatorClient {
 
     /** Commits or aborts a transaction. Succeeds when the decision is durable. */
     public CompletionStage<TransactionReply.Ended> end(String id, TransactionCommand.End end, long deadlineMillis) {
-        Supplier<CompletionStage<TransactionReply>> attempt =
-                () -> send(command(id).setEnd(end), CommandKind.WRITE, TypeCase.ENDED, deadlineMillis);
-        // The coordinator rejects a paused commit when the pause ends. One repetition hides that from the client.
-        return attempt.get()
-                .exceptionallyCompose(thrown -> ApiException.unwrap(thrown) instanceof ApiException known
-                                && known.error() instanceof ApiError.ConcurrentTransactions
-                        ? attempt.get()
-                        : CompletableFuture.failedFuture(thrown))
+        return repeatAfterPause(
+                        end, () -> send(command(id).setEnd(end), CommandKind.WRITE, TypeCase.ENDED, deadlineMillis))
                 .thenApply(TransactionReply::getEnded);
+    }
+
+    /**
+     * The coordinator rejects a paused commit after its wait, and one repetition hides that from the client. In a
+     * shared epoch, only the client may repeat it: it may have done so already, and opened its next transaction.
+     */
+    static CompletionStage<TransactionReply> repeatAfterPause(
+            TransactionCommand.End end, Supplier<CompletionStage<TransactionReply>> attempt) {
+        return attempt.get().exceptionallyCompose(thrown -> {
+            boolean wasPaused = ApiException.unwrap(thrown) instanceof ApiException known
+                    && known.error() instanceof ApiError.ConcurrentTransactions;
+            return wasPaused && end.getBumpEpoch() ? attempt.get() : CompletableFuture.failedFuture(thrown);
+        });
     }
 
     /** Pauses or resumes commits in all coordinators. Returns the version that {@code backup.proto} describes. */

@@ -6,11 +6,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.format.TransactionReply.TypeCase;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
+import io.millrace.node.error.ApiError;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
@@ -45,5 +49,22 @@ class TransactionCoordinatorTest {
             assertThatThrownBy(() -> TransactionCoordinatorClient.expect(TypeCase.ENDED, reply))
                     .isInstanceOf(IllegalStateException.class);
         }
+    }
+
+    @Test
+    void pausedCommitIsRepeatedOnlyIfItsEpochIdentifiesTheTransaction() {
+        assertThat(attemptsOfPausedCommit(/* bumpEpoch= */ true)).isEqualTo(2);
+        assertThat(attemptsOfPausedCommit(/* bumpEpoch= */ false)).isEqualTo(1);
+    }
+
+    private static int attemptsOfPausedCommit(boolean bumpEpoch) {
+        var end = TransactionCommand.End.newBuilder().setCommit(true).setBumpEpoch(bumpEpoch);
+        AtomicInteger attempts = new AtomicInteger();
+        var result = TransactionCoordinatorClient.repeatAfterPause(end.build(), () -> {
+            attempts.incrementAndGet();
+            return CompletableFuture.failedFuture(new ApiError.ConcurrentTransactions("billing").asException());
+        });
+        assertThat(result).isCompletedExceptionally();
+        return attempts.get();
     }
 }

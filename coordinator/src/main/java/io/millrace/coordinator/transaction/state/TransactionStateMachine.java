@@ -337,7 +337,8 @@ public final class TransactionStateMachine
             }
         } else if (end.getCommit() && pause.isActive(nowMillis)) {
             TransactionReply retry = rejected(new ApiError.ConcurrentTransactions(id));
-            deferral = delayed.add(CommitPause.WAITING_COMMITS, OnFailover.REPEAT, nowMillis, () -> retry);
+            OnFailover onFailover = end.getBumpEpoch() ? OnFailover.REPEAT : OnFailover.OUTCOME_UNKNOWN;
+            deferral = delayed.add(CommitPause.WAITING_COMMITS, onFailover, nowMillis, () -> retry);
             return retry;
         }
         var ended = TransactionReply.Ended.newBuilder();

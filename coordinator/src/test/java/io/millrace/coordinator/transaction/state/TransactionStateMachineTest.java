@@ -740,6 +740,14 @@ class TransactionStateMachineTest {
     }
 
     @Test
+    void pausedCommitInASharedEpochIsNotRepeatedAfterAFailover() {
+        open();
+        pause(1_000);
+        assertThat(endV1(0, true)).isEqualTo(CONCURRENT);
+        assertThat(deferral.orElseThrow().repeatable()).isFalse();
+    }
+
+    @Test
     void pauseAllowsWritesAndAborts() {
         open();
         String version = pause(1_000);
