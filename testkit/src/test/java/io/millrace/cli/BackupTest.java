@@ -19,6 +19,7 @@ import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.ScheduledState;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
@@ -173,6 +174,18 @@ class BackupTest {
                 }))
                 .isTrue();
         assertThat(exported).hasSizeGreaterThan(1).isEqualTo(scheduled);
+
+        List<ScheduledState> states = new ArrayList<>();
+        snapshot(Duration.ofSeconds(30), entry -> {
+            entry.getScheduled().getMessagesList().stream()
+                    .filter(it -> it.getId().equals(scheduled.get(0)))
+                    .forEach(it -> states.add(it.getState()));
+            if (entry.getOffsets().getGroup().equals("schedulers")) {
+                from.scheduler().cancel(scheduled.get(0));
+            }
+        });
+        assertThat(states)
+                .containsExactly(ScheduledState.SCHEDULED_STATE_PENDING, ScheduledState.SCHEDULED_STATE_CANCELLED);
 
         assertThat(snapshot(Duration.ofSeconds(30), entry -> {
                     if (entry.hasOffsets()) {

@@ -17,6 +17,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.ScheduledState;
 import io.millrace.protocol.v1.StateEntry;
 import java.io.IOException;
 import java.util.HashMap;
@@ -187,7 +188,12 @@ final class RestoreRun {
                 .forEach(name -> warn("the positions, routes and scheduled messages of topic " + name + " wait for "
                         + name + ".dlq; keep applications away from both topics"));
         ends.keySet().removeIf(partition -> hasFailed(partition.topic()) || hasFailed(partition.topic() + ".dlq"));
-        forEachEntry(state, entry -> splitOffsets(entry).forEach(this::importOnce));
+        Set<String> cancelled = new HashSet<>();
+        forEachEntry(state, entry -> entry.getScheduled().getMessagesList().stream()
+                .filter(it -> it.getState() == ScheduledState.SCHEDULED_STATE_CANCELLED)
+                .forEach(it -> cancelled.add(it.getId())));
+        forEachEntry(
+                state, entry -> splitOffsets(withoutMessages(entry, cancelled)).forEach(this::importOnce));
         if (!failures.isEmpty()) {
             failures.forEach((subject, problem) -> warn("cannot restore " + subject + ": " + problem));
             throw new CliException("the restore is incomplete: " + Text.printable(String.join(", ", failures.keySet()))
@@ -217,6 +223,17 @@ final class RestoreRun {
             failures.putIfAbsent(subject, e instanceof IOException ? e.toString() : String.valueOf(e.getMessage()));
             journal.put("failed", subject); // This ends the run if the whole cluster is unavailable.
         }
+    }
+
+    private static StateEntry withoutMessages(StateEntry entry, Set<String> ids) {
+        if (!entry.hasScheduled()) {
+            return entry;
+        }
+        var kept = entry.getScheduled().toBuilder().clearMessages();
+        entry.getScheduled().getMessagesList().stream()
+                .filter(it -> !ids.contains(it.getId()))
+                .forEach(kept::addMessages);
+        return StateEntry.newBuilder().setScheduled(kept).build();
     }
 
     private boolean hasFailed(String topic) {

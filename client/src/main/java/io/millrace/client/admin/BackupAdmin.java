@@ -43,7 +43,8 @@ public interface BackupAdmin {
      * feature level 2.
      *
      * @param pauseMax the time after which commits resume in any case, at most 30 seconds
-     * @param sink receives each encoded {@code StateEntry}
+     * @param sink receives each encoded {@code StateEntry}. A scheduled message that is cancelled during the export
+     *     appears again with that state; import neither copy
      * @return the bounds, or empty if the pause was interrupted; then discard the entries and try again
      */
     Optional<Map<TopicPartition, LogBounds>> exportSnapshot(Duration pauseMax, Consumer<Bytes> sink);

@@ -99,7 +99,13 @@ public final class DefaultBackupAdmin implements BackupAdmin {
         } finally {
             after = pauseCommits(Duration.ZERO);
         }
-        return before.equals(after) ? Optional.of(bounds) : Optional.empty();
+        if (!before.equals(after)) {
+            return Optional.empty();
+        }
+        // The offsets may be past work that cancelled an exported message. A cancelled one may have a replacement.
+        exporter.exportCancellations();
+        exporter.exportNewScheduled();
+        return Optional.of(bounds);
     }
 
     private String pauseCommits(Duration duration) {

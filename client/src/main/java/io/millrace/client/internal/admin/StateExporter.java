@@ -23,6 +23,7 @@ import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
 import io.millrace.protocol.v1.ListRoutesRequest;
 import io.millrace.protocol.v1.ListScheduledMessagesRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesResponse;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
@@ -31,15 +32,19 @@ import io.millrace.protocol.v1.RouteRequest;
 import io.millrace.protocol.v1.RouteServiceGrpc;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.ScheduledMessage;
+import io.millrace.protocol.v1.ScheduledState;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.UserBackup;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -59,6 +64,7 @@ final class StateExporter {
     private final RetryingCaller caller;
     private final Consumer<StateEntry.Builder> sink;
     private final Map<String, String> lastScheduledIds = new HashMap<>();
+    private final Map<String, Set<String>> exportedIds = new TreeMap<>();
 
     StateExporter(RetryingCaller caller, Consumer<StateEntry.Builder> sink) {
         this.caller = caller;
@@ -88,8 +94,34 @@ final class StateExporter {
     void exportNewScheduled() {
         List<String> topics = topics().stream().map(Topic::getName).toList();
         if (topics.contains(TopicName.SCHEDULER)) {
-            topics.stream().filter(topic -> !TopicName.isInternal(topic)).forEach(this::exportScheduled);
+            // This can run while commits are paused, so the first pages are read concurrently.
+            readAll(
+                    topics.stream()
+                            .filter(topic -> !TopicName.isInternal(topic))
+                            .toList(),
+                    topic -> listScheduled(topic, lastScheduledIds.getOrDefault(topic, "")),
+                    this::exportScheduled);
         }
+    }
+
+    /** Exports again, without their records, the scheduled messages that have been cancelled since their export. */
+    void exportCancellations() {
+        exportedIds.forEach((topic, finished) -> {
+            forEachPage(
+                    topic,
+                    Futures.await(listScheduled(topic, "")),
+                    page -> page.forEach(it -> finished.remove(it.getId())));
+            inPages(List.copyOf(finished), LOOKUPS_MAX, ids -> {
+                var cancelled = ScheduledBackup.newBuilder().setTopic(topic);
+                for (var read : ids.stream().map(this::describe).toList()) {
+                    unless(ErrorCode.UNKNOWN_SCHEDULED_MESSAGE, read)
+                            .filter(it -> it.getState() == ScheduledState.SCHEDULED_STATE_CANCELLED)
+                            .ifPresent(cancelled::addMessages);
+                }
+                sink.accept(StateEntry.newBuilder().setScheduled(cancelled));
+            });
+        });
+        exportedIds.clear();
     }
 
     void exportOffsets() {
@@ -150,40 +182,56 @@ final class StateExporter {
         sink.accept(StateEntry.newBuilder().setRoute(read(RouteServiceGrpc.getDescribeRouteMethod(), request)));
     }
 
-    /** The listing starts with the oldest message, so the first page's total bounds it while new messages arrive. */
-    private void exportScheduled(String topic) {
-        var request = ListScheduledMessagesRequest.newBuilder().setTopic(topic).setPageSize(ELEMENTS_PER_PAGE);
-        String lastId = lastScheduledIds.putIfAbsent(topic, "");
-        if (lastId == null) {
+    private void exportScheduled(String topic, ListScheduledMessagesResponse first) {
+        if (lastScheduledIds.putIfAbsent(topic, "") == null) {
             sink.accept(StateEntry.newBuilder()
                     .setScheduled(ScheduledBackup.newBuilder().setTopic(topic)));
-        } else {
-            request.setPageToken(lastId); // A page token is the id of the last message, and ids only grow.
         }
-        long remaining = Long.MAX_VALUE;
-        do {
-            var page = read(SchedulerServiceGrpc.getListScheduledMessagesMethod(), request.build());
-            remaining = Math.min(remaining, page.getTotal()) - page.getMessagesCount();
-            int largest = page.getMessagesList().stream()
-                    .mapToInt(ScheduledMessage::getSizeBytes)
-                    .reduce(1, Math::max);
+        forEachPage(topic, first, page -> {
+            int largest = page.stream().mapToInt(ScheduledMessage::getSizeBytes).reduce(1, Math::max);
             inPages(
-                    page.getMessagesList(),
+                    page,
                     Math.max(1, Math.min(PAYLOAD_READS_MAX, PAYLOAD_BYTES_PER_ENTRY / largest)),
                     this::exportPayloads);
-            page.getMessagesList().forEach(message -> lastScheduledIds.put(topic, message.getId()));
-            request.setPageToken(page.getNextPageToken());
-        } while (remaining > 0 && !request.getPageToken().isEmpty());
+            for (ScheduledMessage message : page) {
+                lastScheduledIds.put(topic, message.getId());
+                exportedIds.computeIfAbsent(topic, name -> new HashSet<>()).add(message.getId());
+            }
+        });
+    }
+
+    /** The listing starts with the oldest message, so the first page's total bounds it while new messages arrive. */
+    private void forEachPage(
+            String topic, ListScheduledMessagesResponse first, Consumer<List<ScheduledMessage>> action) {
+        long remaining = Long.MAX_VALUE;
+        for (var page = first; ; page = Futures.await(listScheduled(topic, page.getNextPageToken()))) {
+            action.accept(page.getMessagesList());
+            remaining = Math.min(remaining, page.getTotal()) - page.getMessagesCount();
+            if (remaining <= 0 || page.getNextPageToken().isEmpty()) {
+                return;
+            }
+        }
+    }
+
+    /** A page token is the id of the last message, and ids only grow. */
+    private CompletableFuture<ListScheduledMessagesResponse> listScheduled(String topic, String pageToken) {
+        var request = ListScheduledMessagesRequest.newBuilder()
+                .setTopic(topic)
+                .setPageSize(ELEMENTS_PER_PAGE)
+                .setPageToken(pageToken);
+        return caller.read(SchedulerServiceGrpc.getListScheduledMessagesMethod(), request.build());
     }
 
     private void exportPayloads(List<ScheduledMessage> listed) {
-        var reads = listed.stream().map(this::describe).toList();
+        var reads = listed.stream().map(it -> describe(it.getId())).toList();
         var unfinished = ScheduledBackup.newBuilder().setTopic(listed.get(0).getTopic());
         for (var read : reads) {
             Optional<ScheduledMessage> message = unless(ErrorCode.UNKNOWN_SCHEDULED_MESSAGE, read);
             if (message.filter(StateExporter::lacksPayload).isPresent()) {
                 // The coordinator may have moved or delivered the payload during the read.
-                message = unless(ErrorCode.UNKNOWN_SCHEDULED_MESSAGE, describe(message.orElseThrow()));
+                message = unless(
+                        ErrorCode.UNKNOWN_SCHEDULED_MESSAGE,
+                        describe(message.orElseThrow().getId()));
             }
             if (message.filter(StateExporter::lacksPayload).isPresent()) {
                 throw new MillraceException(
@@ -197,11 +245,11 @@ final class StateExporter {
         sink.accept(StateEntry.newBuilder().setScheduled(unfinished));
     }
 
-    private CompletableFuture<ScheduledMessage> describe(ScheduledMessage message) {
+    private CompletableFuture<ScheduledMessage> describe(String id) {
         return caller.read(
                 SchedulerServiceGrpc.getDescribeScheduledMessageMethod(),
                 DescribeScheduledMessageRequest.newBuilder()
-                        .setId(message.getId())
+                        .setId(id)
                         .setIncludeRecord(true)
                         .build());
     }
