@@ -60,7 +60,7 @@ final class FullStopUpgrade {
         List<Object> before = describeState();
         cluster.checkConfig(1);
 
-        // An operator who tries a rolling upgrade can return to 1.0.0.
+        // After an attempted rolling upgrade, the broker can return to 1.0.0.
         cluster.stop(3);
         cluster.startNew(3);
         cluster.awaitRefusal(3, "runs Millrace 1.0.0, which cannot form a cluster with this version");
