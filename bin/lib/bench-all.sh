@@ -23,7 +23,6 @@ suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite delay 3 '--seconds 4' '--seconds 1' delay
 suite events 2 '' '--rounds 1' scenarios events
-suite delay 2 '--seconds 3' '--seconds 1' delay
 
 usage() {
   cat <<TEXT
