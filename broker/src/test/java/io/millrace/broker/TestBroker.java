@@ -33,6 +33,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
@@ -144,15 +145,21 @@ public final class TestBroker implements AutoCloseable {
 
     /** Waits until the client port and the HTTP port are open. */
     public void awaitServing() throws Exception {
-        awaitPort(settings.clientListener().address());
-        awaitPort(settings.http().address());
+        HostPort client = settings.clientListener().address();
+        awaitSuccess(() -> {
+            try (Socket socket = new Socket(client.host(), client.port())) {
+                return socket;
+            }
+        });
+        // An open HTTP port is not enough, because EarlyProbes holds it first, and closes it before the server starts.
+        awaitSuccess(() -> http("/alive"));
     }
 
-    private static void awaitPort(HostPort address) throws Exception {
+    private static void awaitSuccess(Callable<?> attempt) throws Exception {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(READY_SECONDS_MAX);
         while (true) {
             try {
-                new Socket(address.host(), address.port()).close();
+                attempt.call();
                 return;
             } catch (IOException e) {
                 if (System.nanoTime() > deadline) {
