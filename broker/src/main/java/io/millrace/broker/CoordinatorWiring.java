@@ -136,7 +136,7 @@ final class CoordinatorWiring {
                 node.metadata,
                 NodeWiring::monotonicMillis,
                 System::currentTimeMillis,
-                CoordinatorSettings.Limits.withCheckpointBytes(LocalReplicaHost.GROUPS_SEGMENT_BYTES),
+                CoordinatorSettings.Limits.withCheckpointBytes(Math.min(LocalReplicaHost.GROUPS_SEGMENT_BYTES, settings.log().segmentBytes())),
                 resources.metrics.capacities(),
                 backgroundWork);
     }
