@@ -1,4 +1,5 @@
 package io.millrace.cluster.chaos;
+import java.time.Duration;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.cluster.ProcessCluster;
@@ -94,6 +95,7 @@ final class Chaos implements AutoCloseable {
     private final Map<Integer, Integer> exits = new TreeMap<>();
 
     private long startNanos;
+private int spacing = 1;
 
     /**
      * Prepares a run.
@@ -129,7 +131,12 @@ final class Chaos implements AutoCloseable {
         tiered = Optional.of(new TieredLoad(directory, cluster, seed));
     }
 
-    void sampleResources() {
+    /** Multiplies the intervals of the clients' faults and bursts. Restarting JVMs takes most of a small machine. */
+void setSpacing(int spacing) { this.spacing = spacing; }
+
+void sampleResources() {
+// With the defaults, these would take days to fill, and their growth would hide a leak.
+cluster.addEnvironment(Map.of("MILLRACE_SEGMENT_SIZE", "128 KiB", "MILLRACE_PARTITION_CACHE_SIZE", "64 KiB", "MILLRACE_REMOTE_STORAGE_CACHE_SIZE", "16 MiB"));
         resources = Optional.of(new ResourceUsage(cluster, SAMPLED_BROKER, directory));
     }
 
@@ -152,14 +159,18 @@ final class Chaos implements AutoCloseable {
         try (Load load = new Load(cluster.addresses(), caFile, partitions, BROKERS)) {
             if (queues) {
                 queueLoad = Optional.of(new QueueLoad(cluster.addresses(), caFile));
-                queueLoad.get().create(BROKERS);
+                queueLoad.get().setInterval(QueueLoad.INTERVAL.multipliedBy(spacing));
+queueLoad.get().create(BROKERS);
             }
             if (transactions) {
                 transfers = Optional.of(new Transfers(directory, cluster.addresses(), caFile, seed, kafka));
-                transfers.get().start(BROKERS);
+                transfers.get().setInterval(Duration.ofNanos(spacing * Transfers.INTERVAL_NANOS));
+transfers.get().setFaultSpacing(spacing);
+transfers.get().start(BROKERS);
             }
             if (consumers > 0) {
-                members.start(consumers, partitions);
+                members.setFaultSpacing(spacing);
+members.start(consumers, partitions);
             }
             if (kafka) {
                 kafkaClients.start(BROKERS);

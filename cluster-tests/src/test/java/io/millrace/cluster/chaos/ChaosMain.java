@@ -20,6 +20,7 @@ final class ChaosMain {
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
                              [--transactions] [--queues] [--tiered] [--resources] [--max-gap SECONDS] [--partitions N]
+                             [--spacing N]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -38,7 +39,10 @@ final class ChaosMain {
               --queues       also run a share group with key order, delayed messages and a route
               --tiered       tier all topics to SeaweedFS ('weed' must be on the PATH), read their history, and
                              make the store refuse connections, hang and reject the credentials
-              --resources    never kill broker 1, and sample its heap, threads, descriptors and internal topics
+              --resources    never kill broker 1, and sample its heap, threads, descriptors and internal topics;
+                             caches and segments are small, so that they fill early in the run
+              --spacing N    multiply by N the time between faults of processes, and between bursts of transfers
+                             and jobs (default: 1; use 3 for all workloads on two cores)
               --max-gap N    fail if such a gap lasts longer than N seconds (default: no limit)
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group (default: none)
@@ -50,7 +54,8 @@ final class ChaosMain {
     private long seed = new Random().nextLong() & 0xFFFF_FFFFL;
     private int recordsPerSecond = 1_000;
     private long gapMillisMax = Long.MAX_VALUE;
-    private int failovers;
+    private int spacing = 1;
+ private int failovers;
     private int consumers;
     private int partitions;
     private boolean keep;
@@ -90,7 +95,8 @@ final class ChaosMain {
                 case "--minutes" -> millis = number(option, remaining) * 60_000;
                 case "--seconds" -> millis = number(option, remaining) * 1_000;
                 case "--max-gap" -> gapMillisMax = number(option, remaining) * 1_000;
-                case "--seed" -> seed = number(option, remaining);
+                case "--spacing" -> spacing = Math.max(1, Math.toIntExact(number(option, remaining)));
+case "--seed" -> seed = number(option, remaining);
                 case "--rate" -> recordsPerSecond = Math.toIntExact(number(option, remaining));
                 case "--consumers" -> consumers = Math.toIntExact(number(option, remaining));
                 case "--partitions" -> partitions = Math.toIntExact(number(option, remaining));
@@ -150,9 +156,9 @@ final class ChaosMain {
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
                 + millis / 1_000 + " --seed " + seed + " --rate " + recordsPerSecond + " --partitions " + partitions
                 + (consumers > 0 ? " --consumers " + consumers : "")
-                + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
+                + (spacing > 1 ? " --spacing " + spacing : "") + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
                 + (queues ? " --queues" : "") + (tiered ? " --tiered" : "") + (resources ? " --resources" : ""));
-        List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis));
+        List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis, spacing));
         if (tiered) {
             plan.addAll(FaultPlan.storeOutages(seed, millis));
         }
@@ -161,8 +167,8 @@ final class ChaosMain {
         }
         try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
             closeOnExit(run);
-            if (tiered) {
-                run.useTieredStorage();
+            run.setSpacing(spacing);
+if (tiered) { run.useTieredStorage();
             }
             if (resources) {
                 run.sampleResources();

@@ -28,11 +28,12 @@ final class FaultPlan {
      * Generates a plan.
      *
      * @param millis the length of the run, by which all faults have ended
+     * @param spacing multiplies the time between the faults of whole brokers
      * @return the faults in order of their start
      */
-    static List<Fault> of(long seed, int brokers, long millis) {
+    static List<Fault> of(long seed, int brokers, long millis, int spacing) {
         Random random = new Random(seed);
-        List<Fault> plan = brokerFaults(random, brokers, millis);
+        List<Fault> plan = brokerFaults(random, brokers, millis, spacing);
         boolean oneWay = random.nextBoolean();
         for (long at = random.nextLong(FIRST_MILLIS, LINK_MILLIS_MAX); at < millis; oneWay = !oneWay) {
             int from = 1 + random.nextInt(brokers);
@@ -75,7 +76,7 @@ final class FaultPlan {
         return plan;
     }
 
-    private static List<Fault> brokerFaults(Random random, int brokers, long millis) {
+    private static List<Fault> brokerFaults(Random random, int brokers, long millis, int spacing) {
         List<Fault> plan = new ArrayList<>();
         List<Fault.Kind> kinds = new ArrayList<>();
         long at = FIRST_MILLIS;
@@ -91,7 +92,7 @@ final class FaultPlan {
                 return plan;
             }
             plan.add(fault);
-            at += INTERVAL_MILLIS_MIN + random.nextLong(INTERVAL_MILLIS_MAX - INTERVAL_MILLIS_MIN);
+            at += spacing * (INTERVAL_MILLIS_MIN + random.nextLong(INTERVAL_MILLIS_MAX - INTERVAL_MILLIS_MIN));
         }
     }
 }

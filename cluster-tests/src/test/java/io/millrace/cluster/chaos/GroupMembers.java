@@ -43,7 +43,8 @@ final class GroupMembers implements AutoCloseable {
     private final List<Path> logs = new ArrayList<>();
     private final List<Process> processes = new ArrayList<>();
     private long nextFaultMillis = FIRST_MILLIS;
-    private int kills;
+    private int faultSpacing = 1;
+private int kills;
     private int stops;
     private int unexpectedExits;
 
@@ -56,8 +57,9 @@ final class GroupMembers implements AutoCloseable {
         this.directory = directory;
         this.brokers = brokers;
         this.caFile = caFile;
-        this.random = new Random(seed);
-    }
+        this.random = new Random(seed); }
+
+void setFaultSpacing(int factor) { faultSpacing = factor; }
 
     /** Starts the members and waits until every partition has an owner, so that faults hit a running group. */
     void start(int count, int partitions) throws IOException {
@@ -113,7 +115,7 @@ final class GroupMembers implements AutoCloseable {
         }
         if (faults && elapsedMillis >= nextFaultMillis) {
             nextFaultMillis =
-                    elapsedMillis + INTERVAL_MILLIS_MIN + random.nextLong(INTERVAL_MILLIS_MAX - INTERVAL_MILLIS_MIN);
+                    elapsedMillis + faultSpacing * random.nextLong(INTERVAL_MILLIS_MIN, INTERVAL_MILLIS_MAX);
             int number = random.nextInt(slots.size());
             boolean kill = random.nextBoolean();
             long downtimeMillis = random.nextLong(DOWNTIME_MILLIS_MAX);

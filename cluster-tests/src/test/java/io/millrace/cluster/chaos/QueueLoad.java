@@ -47,6 +47,8 @@ public final class QueueLoad implements AutoCloseable {
     /** The name of the group and of the route, and the prefix of all topics. */
     static final String NAME = "queues";
 
+static final Duration INTERVAL = Duration.ofMillis(400);
+
     private static final String JOBS = NAME + "-jobs";
     private static final String ROUTED = NAME + "-routed";
     private static final String DELAYED = NAME + "-delayed";
@@ -67,7 +69,7 @@ public final class QueueLoad implements AutoCloseable {
     private volatile long delayedPosition;
     private volatile boolean stopping;
     private volatile boolean closed;
-    private Duration interval = Duration.ofMillis(400);
+    private Duration interval = INTERVAL;
 
     QueueLoad(List<String> addresses, Optional<Path> caFile) {
         this.client = LoadUser.client(String.join(",", addresses), caFile);

@@ -28,7 +28,8 @@ final class TransferWorkers implements AutoCloseable {
     /** The worker that is killed or paused, or 0. */
     private int affected;
 
-    private int kills;
+    private int faultSpacing = 1;
+private int kills;
     private int pauses;
     private int exits;
 
@@ -36,8 +37,9 @@ final class TransferWorkers implements AutoCloseable {
         this.directory = directory;
         this.bootstrap = bootstrap;
         this.caFile = caFile;
-        this.random = new Random(seed);
-    }
+        this.random = new Random(seed); }
+
+void setFaultSpacing(int factor) { faultSpacing = factor; }
 
     /**
      * Starts the workers that should be running, and injects faults as scheduled.
@@ -50,7 +52,7 @@ final class TransferWorkers implements AutoCloseable {
         if (affected != 0 && (!faults || elapsedMillis >= nextChangeMillis)) {
             signal(affected, "CONT");
             affected = 0;
-            nextChangeMillis = elapsedMillis + random.nextLong(INTERVAL_MILLIS_MIN, INTERVAL_MILLIS_MAX);
+            nextChangeMillis = elapsedMillis + faultSpacing * random.nextLong(INTERVAL_MILLIS_MIN, INTERVAL_MILLIS_MAX);
         } else if (faults && elapsedMillis >= nextChangeMillis) {
             affected = 1 + random.nextInt(WORKERS);
             long downtimeMillis = random.nextLong(DOWNTIME_MILLIS_MAX);

@@ -42,7 +42,7 @@ final class Transfers implements AutoCloseable {
 
     private static final int PARTITIONS = 3;
     private static final int REQUESTS_PER_BURST = 6;
-    private static final long INTERVAL_NANOS = 300_000_000;
+    static final long INTERVAL_NANOS = 300_000_000;
     /**
      * Kafka's copier exits when it has copied as many records as its input had offsets at its start. These aborted
      * requests keep it running for two hours.
@@ -92,7 +92,9 @@ final class Transfers implements AutoCloseable {
         burstIntervalNanos = interval.toNanos();
     }
 
-    /** Starts the input, and waits until transactions are running. */
+    void setFaultSpacing(int factor) { workers.setFaultSpacing(factor); }
+
+/** Starts the input, and waits until transactions are running. */
     void startInput() {
         requester.start();
         IntStream.range(0, PARTITIONS)
