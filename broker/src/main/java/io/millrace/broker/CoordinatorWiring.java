@@ -136,7 +136,8 @@ final class CoordinatorWiring {
                 node.metadata,
                 NodeWiring::monotonicMillis,
                 System::currentTimeMillis,
-                CoordinatorSettings.Limits.withCheckpointBytes(Math.min(LocalReplicaHost.GROUPS_SEGMENT_BYTES, settings.log().segmentBytes())),
+                CoordinatorSettings.Limits.withCheckpointBytes(Math.min(
+                        LocalReplicaHost.GROUPS_SEGMENT_BYTES, settings.log().segmentBytes())),
                 resources.metrics.capacities(),
                 backgroundWork);
     }

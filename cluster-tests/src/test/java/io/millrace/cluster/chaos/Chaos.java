@@ -1,5 +1,4 @@
 package io.millrace.cluster.chaos;
-import java.time.Duration;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.cluster.ProcessCluster;
@@ -12,6 +11,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -95,7 +95,7 @@ final class Chaos implements AutoCloseable {
     private final Map<Integer, Integer> exits = new TreeMap<>();
 
     private long startNanos;
-private int spacing = 1;
+    private int spacing = 1;
 
     /**
      * Prepares a run.
@@ -132,11 +132,19 @@ private int spacing = 1;
     }
 
     /** Multiplies the intervals of the clients' faults and bursts. Restarting JVMs takes most of a small machine. */
-void setSpacing(int spacing) { this.spacing = spacing; }
+    void setSpacing(int spacing) {
+        this.spacing = spacing;
+    }
 
-void sampleResources() {
-// With the defaults, these would take days to fill, and their growth would hide a leak.
-cluster.addEnvironment(Map.of("MILLRACE_SEGMENT_SIZE", "128 KiB", "MILLRACE_PARTITION_CACHE_SIZE", "64 KiB", "MILLRACE_REMOTE_STORAGE_CACHE_SIZE", "16 MiB"));
+    void sampleResources() {
+        // With the defaults, these would take days to fill, and their growth would hide a leak.
+        cluster.addEnvironment(Map.of(
+                "MILLRACE_SEGMENT_SIZE",
+                "128 KiB",
+                "MILLRACE_PARTITION_CACHE_SIZE",
+                "64 KiB",
+                "MILLRACE_REMOTE_STORAGE_CACHE_SIZE",
+                "16 MiB"));
         resources = Optional.of(new ResourceUsage(cluster, SAMPLED_BROKER, directory));
     }
 
@@ -160,17 +168,17 @@ cluster.addEnvironment(Map.of("MILLRACE_SEGMENT_SIZE", "128 KiB", "MILLRACE_PART
             if (queues) {
                 queueLoad = Optional.of(new QueueLoad(cluster.addresses(), caFile));
                 queueLoad.get().setInterval(QueueLoad.INTERVAL.multipliedBy(spacing));
-queueLoad.get().create(BROKERS);
+                queueLoad.get().create(BROKERS);
             }
             if (transactions) {
                 transfers = Optional.of(new Transfers(directory, cluster.addresses(), caFile, seed, kafka));
                 transfers.get().setInterval(Duration.ofNanos(spacing * Transfers.INTERVAL_NANOS));
-transfers.get().setFaultSpacing(spacing);
-transfers.get().start(BROKERS);
+                transfers.get().setFaultSpacing(spacing);
+                transfers.get().start(BROKERS);
             }
             if (consumers > 0) {
                 members.setFaultSpacing(spacing);
-members.start(consumers, partitions);
+                members.start(consumers, partitions);
             }
             if (kafka) {
                 kafkaClients.start(BROKERS);

@@ -55,7 +55,7 @@ final class ChaosMain {
     private int recordsPerSecond = 1_000;
     private long gapMillisMax = Long.MAX_VALUE;
     private int spacing = 1;
- private int failovers;
+    private int failovers;
     private int consumers;
     private int partitions;
     private boolean keep;
@@ -96,7 +96,7 @@ final class ChaosMain {
                 case "--seconds" -> millis = number(option, remaining) * 1_000;
                 case "--max-gap" -> gapMillisMax = number(option, remaining) * 1_000;
                 case "--spacing" -> spacing = Math.max(1, Math.toIntExact(number(option, remaining)));
-case "--seed" -> seed = number(option, remaining);
+                case "--seed" -> seed = number(option, remaining);
                 case "--rate" -> recordsPerSecond = Math.toIntExact(number(option, remaining));
                 case "--consumers" -> consumers = Math.toIntExact(number(option, remaining));
                 case "--partitions" -> partitions = Math.toIntExact(number(option, remaining));
@@ -156,7 +156,8 @@ case "--seed" -> seed = number(option, remaining);
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
                 + millis / 1_000 + " --seed " + seed + " --rate " + recordsPerSecond + " --partitions " + partitions
                 + (consumers > 0 ? " --consumers " + consumers : "")
-                + (spacing > 1 ? " --spacing " + spacing : "") + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
+                + (spacing > 1 ? " --spacing " + spacing : "") + (kafka ? " --kafka" : "") + (secure ? " --secure" : "")
+                + (transactions ? " --transactions" : "")
                 + (queues ? " --queues" : "") + (tiered ? " --tiered" : "") + (resources ? " --resources" : ""));
         List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis, spacing));
         if (tiered) {
@@ -168,7 +169,8 @@ case "--seed" -> seed = number(option, remaining);
         try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
             closeOnExit(run);
             run.setSpacing(spacing);
-if (tiered) { run.useTieredStorage();
+            if (tiered) {
+                run.useTieredStorage();
             }
             if (resources) {
                 run.sampleResources();

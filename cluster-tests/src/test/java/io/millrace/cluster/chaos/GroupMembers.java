@@ -44,7 +44,7 @@ final class GroupMembers implements AutoCloseable {
     private final List<Process> processes = new ArrayList<>();
     private long nextFaultMillis = FIRST_MILLIS;
     private int faultSpacing = 1;
-private int kills;
+    private int kills;
     private int stops;
     private int unexpectedExits;
 
@@ -57,9 +57,12 @@ private int kills;
         this.directory = directory;
         this.brokers = brokers;
         this.caFile = caFile;
-        this.random = new Random(seed); }
+        this.random = new Random(seed);
+    }
 
-void setFaultSpacing(int factor) { faultSpacing = factor; }
+    void setFaultSpacing(int factor) {
+        faultSpacing = factor;
+    }
 
     /** Starts the members and waits until every partition has an owner, so that faults hit a running group. */
     void start(int count, int partitions) throws IOException {
@@ -114,8 +117,7 @@ void setFaultSpacing(int factor) { faultSpacing = factor; }
             }
         }
         if (faults && elapsedMillis >= nextFaultMillis) {
-            nextFaultMillis =
-                    elapsedMillis + faultSpacing * random.nextLong(INTERVAL_MILLIS_MIN, INTERVAL_MILLIS_MAX);
+            nextFaultMillis = elapsedMillis + faultSpacing * random.nextLong(INTERVAL_MILLIS_MIN, INTERVAL_MILLIS_MAX);
             int number = random.nextInt(slots.size());
             boolean kill = random.nextBoolean();
             long downtimeMillis = random.nextLong(DOWNTIME_MILLIS_MAX);

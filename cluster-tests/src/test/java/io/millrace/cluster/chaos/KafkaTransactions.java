@@ -149,9 +149,10 @@ final class KafkaTransactions implements AutoCloseable {
             all.addAll(0, List.of("" + file("security.properties"), tool));
         }
         ProcessBuilder builder = JavaProcess.of(classPath, main, all);
-if (name.equals(VERIFY)) { // it keeps all records of the run in memory
-builder.command().replaceAll(option -> option.startsWith("-Xmx") ? "-Xmx3g" : option); }
-processes.put(name, JavaProcess.logged(builder, file(name + ".log")));
+        if (name.equals(VERIFY)) { // it keeps all records of the run in memory
+            builder.command().replaceAll(option -> option.startsWith("-Xmx") ? "-Xmx3g" : option);
+        }
+        processes.put(name, JavaProcess.logged(builder, file(name + ".log")));
     }
 
     private Process process(String name) {

@@ -47,7 +47,7 @@ public final class QueueLoad implements AutoCloseable {
     /** The name of the group and of the route, and the prefix of all topics. */
     static final String NAME = "queues";
 
-static final Duration INTERVAL = Duration.ofMillis(400);
+    static final Duration INTERVAL = Duration.ofMillis(400);
 
     private static final String JOBS = NAME + "-jobs";
     private static final String ROUTED = NAME + "-routed";

@@ -29,7 +29,7 @@ final class TransferWorkers implements AutoCloseable {
     private int affected;
 
     private int faultSpacing = 1;
-private int kills;
+    private int kills;
     private int pauses;
     private int exits;
 
@@ -37,9 +37,12 @@ private int kills;
         this.directory = directory;
         this.bootstrap = bootstrap;
         this.caFile = caFile;
-        this.random = new Random(seed); }
+        this.random = new Random(seed);
+    }
 
-void setFaultSpacing(int factor) { faultSpacing = factor; }
+    void setFaultSpacing(int factor) {
+        faultSpacing = factor;
+    }
 
     /**
      * Starts the workers that should be running, and injects faults as scheduled.

@@ -92,9 +92,11 @@ final class Transfers implements AutoCloseable {
         burstIntervalNanos = interval.toNanos();
     }
 
-    void setFaultSpacing(int factor) { workers.setFaultSpacing(factor); }
+    void setFaultSpacing(int factor) {
+        workers.setFaultSpacing(factor);
+    }
 
-/** Starts the input, and waits until transactions are running. */
+    /** Starts the input, and waits until transactions are running. */
     void startInput() {
         requester.start();
         IntStream.range(0, PARTITIONS)
