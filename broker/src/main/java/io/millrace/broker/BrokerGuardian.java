@@ -266,12 +266,13 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
         if (state.caughtUp() && clusterFound) {
+            // The controller tiers no topic while a reachable broker lacks a store. A running broker therefore stops
+            // here only if it was cut off at that time. As a leader, it could serve no history.
+            Optional<String> problem = node.tiering.configurationProblem(metadata);
+            if (problem.isPresent()) {
+                return shutDown(new Broker.Misconfiguration(problem.get()));
+            }
             if (!tieringStarted) {
-                // Only at the start, because the creation of a topic must not stop a running broker.
-                Optional<String> problem = node.tiering.startupProblem(metadata);
-                if (problem.isPresent()) {
-                    return shutDown(new Broker.Misconfiguration(problem.get()));
-                }
                 // A new store is initialized only while no topic is tiered, so this cannot wait for the timer.
                 node.tiering.maintain(metadata, node.liveness.current().ids(), NodeWiring.monotonicMillis());
                 tieringStarted = true;

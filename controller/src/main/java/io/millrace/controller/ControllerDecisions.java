@@ -28,6 +28,7 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -181,7 +182,14 @@ final class ControllerDecisions {
     }
 
     private TieringRules tieringRules(ClusterMetadata metadata, LiveBrokers live) {
-        return new TieringRules(metadata.featureLevel(), live.withoutStore(), configuration.topicSettingDefaults());
+        // An unreachable broker without a store will stop when it learns of a tiered topic. A majority must remain.
+        Set<Integer> withoutStore = new TreeSet<>(live.withoutStore());
+        if (!live.containsMajorityOf(metadata.brokers().keySet())) {
+            metadata.brokers().keySet().stream()
+                    .filter(id -> !live.contains(id))
+                    .forEach(withoutStore::add);
+        }
+        return new TieringRules(metadata.featureLevel(), withoutStore, configuration.topicSettingDefaults());
     }
 
     private static Optional<ControllerReply> validateReplicationFactor(

@@ -112,8 +112,8 @@ class TieredRestoreTest {
     void kafkaGroupReadsAndCommitsAcrossTheRestoredEnd() {
         assertThat(cli(target, "topic restore orders --as read --from " + store))
                 .containsPattern("0 +0 +5\\s+1 +0 +0")
-                .contains("Deleting that topic")
-                .doesNotContain("no manifest");
+                .contains("its retention applies")
+                .doesNotContain("no manifest", "has failed");
         assertThat(to.admin().describeTopic("read").partitions().get(0).leaderTerm())
                 .isLessThan(
                         from.admin().describeTopic("orders").partitions().get(0).leaderTerm());
@@ -130,6 +130,23 @@ class TieredRestoreTest {
         to.admin().deleteTopic("read");
         await(from, "orders", () -> Files.notExists(own));
         assertThat(dump(urlOf(from, "orders"), "--format=value")).isEqualTo("a\nb\n");
+    }
+
+    @Test
+    void restoredTopicOutlivesItsSource() {
+        for (String topic : List.of("moved", "unused")) {
+            from.admin().createTopic(topic, 1, 1, TIERED);
+            write(from, topic, "a");
+            awaitOnlyRemote(from, topic, 1);
+        }
+        Path collectedLast = Path.of(URI.create(urlOf(from, "unused")));
+
+        to.admin().restoreTopic(new TopicRestore(store, "moved"));
+        from.admin().deleteTopic("moved");
+        from.admin().deleteTopic("unused");
+        await(from, "orders", () -> Files.notExists(collectedLast));
+
+        assertThat(to.reader("moved", 0).fetch(0).join().records()).hasSize(1);
     }
 
     @Test

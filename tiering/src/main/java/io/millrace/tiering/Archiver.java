@@ -6,13 +6,20 @@ import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.store.MissingObjectException;
 import io.millrace.store.ObjectStore;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The writer of the remote logs in one store. All methods block. Thread-safe.
@@ -27,6 +34,9 @@ public final class Archiver {
 
     /** A partition uploads nothing while it sweeps, so a long sweep is spread over several rounds. */
     static final int SWEEP_DELETIONS_MAX = 256;
+
+    private static final Logger LOG = LoggerFactory.getLogger(Archiver.class);
+    private static final int KEY_BYTES_MAX = 1_024;
 
     /** The signal that ends a listing early. */
     private static final class SweepLimitException extends RuntimeException {
@@ -97,6 +107,7 @@ public final class Archiver {
         if (source == null) {
             return empty(partition);
         }
+        recordSource(partition.topicDirectory(), source);
         Optional<RemoteManifest> found =
                 reader.latestManifest(ObjectKeys.partitionDirectory(source, partition.partition()));
         if (found.isEmpty() && store.directories(source).isEmpty()) {
@@ -169,17 +180,59 @@ public final class Archiver {
     }
 
     /**
-     * Deletes the objects of a cluster's deleted topics.
+     * Deletes the objects of a cluster's deleted topics, except those from which a topic in the store was restored.
      *
      * @param isDeleted must be false for a topic that is newer than the caller's metadata
      */
     public void collectDeletedTopics(String clusterId, Predicate<ObjectKeys.Topic> isDeleted) throws IOException {
-        for (String named : store.directories(clusterId + "/")) {
-            for (String directory : store.directories(named)) {
-                if (ObjectKeys.topicOf(directory).filter(isDeleted).isPresent()) {
-                    store.forEachKey(directory, store::delete);
+        List<String> deleted = topicDirectories(clusterId + "/", isDeleted);
+        Map<String, String> copies = deleted.isEmpty() ? Map.of() : copiesBySource(clusterId);
+        for (String directory : deleted) {
+            String copy = copies.get(directory);
+            if (copy == null) {
+                store.forEachKey(directory, store::delete);
+            } else {
+                LOG.info(
+                        "Keeping the objects of the deleted topic {}, because {} was restored from it",
+                        store.urlOf(directory),
+                        store.urlOf(copy));
+            }
+        }
+    }
+
+    /** Protects a source from {@link #collectDeletedTopics} for as long as the restored topic's directory exists. */
+    void recordSource(String topicDirectory, String sourceDirectory) throws IOException {
+        byte[] bytes = sourceDirectory.getBytes(StandardCharsets.UTF_8);
+        store.put(ObjectKeys.source(topicDirectory), bytes, bytes.length);
+    }
+
+    /** Costs two requests for each topic of the other clusters. A cluster cannot restore its own topics. */
+    private Map<String, String> copiesBySource(String ownClusterId) throws IOException {
+        Map<String, String> copies = new HashMap<>();
+        for (String cluster : store.directories("")) {
+            if (cluster.equals(ownClusterId + "/") || !ObjectKeys.isClusterDirectory(cluster)) {
+                continue;
+            }
+            for (String directory : topicDirectories(cluster, topic -> true)) {
+                try {
+                    byte[] source = store.get(ObjectKeys.source(directory), 0, KEY_BYTES_MAX);
+                    copies.put(new String(source, StandardCharsets.UTF_8), directory);
+                } catch (MissingObjectException e) {
+                    // The topic was not restored.
                 }
             }
         }
+        return copies;
+    }
+
+    private List<String> topicDirectories(String cluster, Predicate<ObjectKeys.Topic> filter) throws IOException {
+        List<String> found = new ArrayList<>();
+        for (String named : store.directories(cluster)) {
+            store.directories(named).stream()
+                    .filter(directory ->
+                            ObjectKeys.topicOf(directory).filter(filter).isPresent())
+                    .forEach(found::add);
+        }
+        return found;
     }
 }

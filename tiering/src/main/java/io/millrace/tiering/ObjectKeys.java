@@ -42,6 +42,16 @@ public final class ObjectKeys {
         return topicDirectory + partition + "/";
     }
 
+    /** Returns the object in which a restored topic names the directory of its source. */
+    static String source(String topicDirectory) {
+        return topicDirectory + "source";
+    }
+
+    /** Returns false for directories of the file system, such as {@code lost+found/} and {@code .snapshot/}. */
+    static boolean isClusterDirectory(String directory) {
+        return directory.matches("[\\w-]+/");
+    }
+
     static String clusterOf(String key) {
         return key.split("/", 2)[0];
     }

@@ -110,6 +110,14 @@ public final class TieredStorage implements Closeable {
         });
     }
 
+    /** Keeps the objects of a restored topic's source after that source is deleted. */
+    public CompletionStage<?> recordSource(String topicDirectory, String sourceDirectory) {
+        return inBackground(() -> {
+            archiver.recordSource(topicDirectory, sourceDirectory);
+            return true;
+        });
+    }
+
     /** Runs a task that blocks on the store. The caller must bound the number of its tasks. */
     public <T> CompletableFuture<T> inBackground(Callable<T> task) {
         return submit(background, task);

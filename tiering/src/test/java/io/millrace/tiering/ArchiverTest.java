@@ -134,6 +134,25 @@ class ArchiverTest {
     }
 
     @Test
+    void deletedTopicKeepsItsObjectsUntilAllRestoredCopiesAreDeleted() throws IOException {
+        var unused = upload(null, 0, 4);
+        RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+        unused = restoreAndAppend(copy, 1);
+        ManifestPointer copyOfCopy =
+                restoreAndAppend(Fixtures.partition("newest", 1, Optional.of(copy.topicDirectory())), 1);
+
+        for (String cluster : List.of("old", "new", "old")) {
+            archiver.collectDeletedTopics(cluster, topic -> true);
+        }
+        assertReadable(reader.manifest(copyOfCopy.key()), 0, 6, 1);
+
+        for (String cluster : List.of("newest", "new", "old")) {
+            archiver.collectDeletedTopics(cluster, topic -> true);
+        }
+        assertThat(store.keys("")).isEmpty();
+    }
+
+    @Test
     void restoredTopicOutlivesThePagesOfItsSource() throws IOException {
         ManifestPointer source = upload(null, 0, 12);
         RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));

@@ -46,6 +46,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -125,9 +126,20 @@ public final class AdminApi {
                         RestorePlan plan = new RestorePlan(request, source);
                         CreateTopicRequest creation = plan.creation();
                         return create(creation, creation.getSettingsMap(), false, context)
-                                .thenApply(created -> plan.response(created.getTopic(), System.currentTimeMillis()));
+                                .thenApply(CreateTopicResponse::getTopic)
+                                .thenCompose(topic -> finishRestore(plan, topic));
                     });
         });
+    }
+
+    /** The caller may delete the source as soon as it has the response, even if no partition has a leader yet. */
+    private CompletionStage<RestoreTopicResponse> finishRestore(RestorePlan plan, Topic topic) {
+        return tiering.recordSource(
+                        topic.getName(),
+                        topic.getId(),
+                        UUID.fromString(topic.getUuid()),
+                        plan.source().directory())
+                .thenApply(recorded -> plan.response(topic, recorded, System.currentTimeMillis()));
     }
 
     private CompletionStage<CreateTopicResponse> create(

@@ -36,7 +36,7 @@ record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
         }
     }
 
-    RestoreTopicResponse response(Topic created, long nowMillis) {
+    RestoreTopicResponse response(Topic created, boolean isSourceRecorded, long nowMillis) {
         var response = RestoreTopicResponse.newBuilder().setTopic(created).setSourceUrl(source.url());
         for (int number = 0; number < created.getPartitionsCount(); number++) {
             var offsets = response.addPartitionsBuilder();
@@ -45,8 +45,12 @@ record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
                 offsets.setStartOffset(stored.startOffset()).setEndOffset(stored.endOffset());
             }
         }
-        response.addWarnings("the restored records still belong to the source topic. Deleting that topic or its"
-                + " directory deletes them, and so does its retention");
+        response.addWarnings("the restored records stay in the directory of the source topic. While that topic runs,"
+                + " its retention applies to them too");
+        if (!isSourceRecorded) {
+            response.addWarnings(
+                    "a write to the store has failed. Keep the source topic until the new one can be read");
+        }
         List<Integer> missing = source.partitionsWithoutManifest();
         if (!missing.isEmpty()) {
             response.addWarnings("partitions " + missing + " have no manifest in the store, and start empty");

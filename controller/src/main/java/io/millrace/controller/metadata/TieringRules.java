@@ -60,7 +60,7 @@ public record TieringRules(int featureLevel, Set<Integer> brokersWithoutStore, M
         if (settings.isTiered()) {
             if (!wasTiered && !brokersWithoutStore.isEmpty()) {
                 throw new IllegalArgumentException("remote.storage.enable=true needs an object store on every broker."
-                        + " Set millrace.remote-storage.url on brokers " + brokersWithoutStore + ", and restart them");
+                        + " Start brokers " + brokersWithoutStore + " with millrace.remote-storage.url");
             }
             checkLocalLimit(settings, TopicSetting.LOCAL_RETENTION_MS, TopicSetting.RETENTION_MS);
             checkLocalLimit(settings, TopicSetting.LOCAL_RETENTION_BYTES, TopicSetting.RETENTION_BYTES);

@@ -32,6 +32,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
@@ -129,8 +130,8 @@ public final class BrokerTiering implements AutoCloseable {
         }
     }
 
-    /** Returns why this broker must not start: without a store, it could lead partitions that it cannot read. */
-    public Optional<String> startupProblem(ClusterMetadata metadata) {
+    /** Returns why this broker must not run: without a store, it could lead partitions that it cannot read. */
+    public Optional<String> configurationProblem(ClusterMetadata metadata) {
         return metadata.topics().values().stream()
                 .filter(topic -> !hasStore() && TieringRules.isTiered(topic))
                 .findFirst()
@@ -241,6 +242,17 @@ public final class BrokerTiering implements AutoCloseable {
                 searches.release();
             }
         });
+    }
+
+    /**
+     * Protects the source of a new restored topic from deletion. Each partition also does so before it serves.
+     *
+     * @return false if the store has failed
+     */
+    public CompletionStage<Boolean> recordSource(String topic, long id, UUID uuid, String sourceDirectory) {
+        return storage()
+                .recordSource(ObjectKeys.topicDirectory(clusterId.get(), topic, id, uuid), sourceDirectory)
+                .handle((done, failure) -> failure == null);
     }
 
     /** Returns whether the cluster had a tiered topic at the last call of {@link #maintain}. */
