@@ -183,7 +183,7 @@ final class EpochClaim {
     /** Steps down because another controller holds {@code newerEpoch}. */
     void depose(long newerEpoch) {
         context.getLog()
-                .error(
+                .warn(
                         "The controller of epoch {} on broker {} was superseded by epoch {} and steps down",
                         epoch,
                         claimant.brokerId(),

@@ -7,6 +7,7 @@ import io.millrace.partition.raft.log.storage.StorageFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -68,6 +69,9 @@ public final class ProducerSnapshotStore {
                     return snapshot.get();
                 }
             }
+        } catch (NoSuchFileException e) {
+            // The replica is installing its leader's snapshot, and will discard this result.
+            LOG.debug("A producer state snapshot in {} was deleted while it was loaded", storage);
         } catch (IOException e) {
             LOG.warn("Cannot read the producer state snapshots in {}; replaying the log instead", storage, e);
         }
