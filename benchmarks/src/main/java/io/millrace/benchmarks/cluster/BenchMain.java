@@ -376,6 +376,11 @@ public final class BenchMain implements Callable<Integer> {
                     continue;
                 }
                 int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
+                if (scenario == Scenario.KIB_12P) { // Systems that share servers also share their warm-up.
+                    total /= (int) measured.stream()
+                            .filter(other -> other.servers == system.servers)
+                            .count();
+                }
                 if (system.isNats()) {
                     total = Math.min(total, WARM_UP_ROUND_SECONDS); // Only its client has a JIT compiler.
                 }

@@ -34,6 +34,7 @@ final class NatsLoadClient implements LoadClient {
         connection = Nats.connect(Options.builder()
                 .servers(bootstrap.split(",", -1))
                 .connectionTimeout(Duration.ofSeconds(30))
+                .requestCleanupInterval(Duration.ofSeconds(60)) // the timeout of an asynchronous publish
                 .maxReconnects(-1)
                 .build());
     }
