@@ -2,6 +2,7 @@ package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.junit.jupiter.api.Assertions.assertIterableEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -63,8 +64,11 @@ class BucketRestoreTest {
                 cluster.killAndWipe(id);
             }
 
-            String topicUrl =
-                    output(cluster.run("log", "dump", s3.url("history"))).strip();
+            String topicUrl = output(cluster.run("log", "dump", s3.url("history")))
+                    .lines()
+                    .filter(url -> url.contains("/" + TOPIC + "/"))
+                    .findFirst()
+                    .orElseThrow();
             List<String> dumped = new ArrayList<>();
             ObjectMapper json = new ObjectMapper();
             for (String line :
@@ -92,16 +96,23 @@ class BucketRestoreTest {
         }
     }
 
-    /** That broker could lead a partition and not serve its history, so tiering is refused until it has the store. */
+    /** That broker could lead a partition and not serve its history, so it blocks tiering, or stops if cut off. */
     private static void startWithoutTheStoreOnOneBroker(ProcessCluster cluster) throws Exception {
         String settings = Files.readString(cluster.configOf(3));
         Files.writeString(cluster.configOf(3), settings.replaceAll("millrace.remote-storage.url.*", ""));
         cluster.startAll();
         try (MillraceClient client = cluster.client()) {
-            assertThatThrownBy(() -> client.admin().createTopic(TOPIC, 1, 3, Map.of("remote.storage.enable", "true")))
-                    .hasMessageContaining("remote-storage.url on brokers [3]");
+            client.admin().createTopic("early", 1, 3);
+            Runnable tier =
+                    () -> client.admin().alterTopic("early", Map.of("remote.storage.enable", "true"), List.of());
+            assertThatThrownBy(tier::run).hasMessageContaining("brokers [3]");
+
+            cluster.pause(3);
+            ProcessCluster.await("the topic is tiered", () -> catchThrowable(tier::run) == null);
+            cluster.resume(3);
         }
-        cluster.stop(3);
+        assertThat(ProcessCluster.awaitExit(cluster.process(3).orElseThrow())).isNotZero();
+        assertThat(cluster.log(3)).contains("topic early is tiered");
         Files.writeString(cluster.configOf(3), settings);
         cluster.start(3);
         cluster.awaitReady(3);

@@ -182,12 +182,15 @@ final class ControllerDecisions {
     }
 
     private TieringRules tieringRules(ClusterMetadata metadata, LiveBrokers live) {
-        // An unreachable broker without a store will stop when it learns of a tiered topic. A majority must remain.
         Set<Integer> withoutStore = new TreeSet<>(live.withoutStore());
-        if (!live.containsMajorityOf(metadata.brokers().keySet())) {
-            metadata.brokers().keySet().stream()
-                    .filter(id -> !live.contains(id))
-                    .forEach(withoutStore::add);
+        // The first tiered topic stops an unreachable broker that has no store. The cluster can spare only one.
+        List<Integer> unreachable = metadata.brokers().keySet().stream()
+                .filter(id -> !live.contains(id))
+                .toList();
+        boolean canSpare = unreachable.size() <= 1
+                && live.containsMajorityOf(metadata.quorum().voters());
+        if (!canSpare && metadata.topics().values().stream().noneMatch(TieringRules::isTiered)) {
+            withoutStore.addAll(unreachable);
         }
         return new TieringRules(metadata.featureLevel(), withoutStore, configuration.topicSettingDefaults());
     }

@@ -77,6 +77,23 @@ class ControllerDecisionsTest {
     }
 
     @Test
+    void firstTieredTopicIsRefusedIfItCouldStopTwoBrokers() {
+        ClusterMetadata metadata =
+                apply(cluster(Set.of(1, 2, 3)), new MetadataCommand.BootstrapFeatureLevel(1, 2, broker(1)));
+        for (int id = 2; id <= 5; id++) {
+            metadata = apply(metadata, Samples.register(1, id));
+        }
+        var request =
+                TestCommands.createTopic("t", 1, 1, List.of(), Map.of("remote.storage.enable", "true"), 1, REPLY_TO);
+
+        assertThat(replyOf(decisions.decide(request, metadata, live(1, 2, 3), () -> ReplicaWeights.UNIFORM)))
+                .asString()
+                .contains("Start brokers [4, 5]");
+        assertThat(decisions.decide(request, metadata, live(1, 2, 3, 4), () -> ReplicaWeights.UNIFORM))
+                .isInstanceOf(ControllerResult.Submit.class);
+    }
+
+    @Test
     void invalidSettingIsRejectedByName() {
         assertThat(replyOf(createWith(Map.of("flush.interval.ms", "50"))))
                 .isEqualTo(new ControllerReply.InvalidTopicSettings(

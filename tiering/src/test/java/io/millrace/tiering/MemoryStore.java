@@ -65,7 +65,7 @@ final class MemoryStore implements ObjectStore {
     @Override
     public void put(String key, byte[] bytes, int length) throws IOException {
         byte[] copy = Arrays.copyOf(bytes, length);
-        if (!written.add(key)) {
+        if (!written.add(key) && !key.endsWith("/source")) { // Its content is constant.
             writtenTwice.add(key);
         }
         faults.on(Request.PUT, key, () -> objects.put(key, copy));

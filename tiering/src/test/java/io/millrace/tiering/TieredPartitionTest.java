@@ -372,7 +372,9 @@ class TieredPartitionTest {
         AtomicBoolean isBlocked = new AtomicBoolean();
         CompletableFuture<Boolean> resume = new CompletableFuture<>();
         store.faults = (request, key, effect) -> {
-            if (request == MemoryStore.Request.PUT && isBlocked.compareAndSet(false, true)) {
+            if (request == MemoryStore.Request.PUT
+                    && key.contains(ObjectKeys.PAGES)
+                    && isBlocked.compareAndSet(false, true)) {
                 resume.join();
             }
             effect.run();

@@ -88,7 +88,7 @@ class TieringSimulationTest {
                     "the collection of a deleted topic includes its successor",
                     Archiver.class,
                     "store.forEachKey(directory, store::delete)",
-                    "store.forEachKey(named, store::delete)"));
+                    "store.forEachKey(directory.replaceAll(\"[^/]+/$\", \"\"), store::delete)"));
 
     static final List<Named<Patch>> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
 

@@ -60,7 +60,7 @@ record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
         if (settings.hasRetention()
                 && source.partitions().values().stream().anyMatch(it -> it.firstObjectMillis() < expiredMillis)) {
             response.addWarnings("some restored records are older than retention.ms and expire now. To keep them,"
-                    + " delete the new topic, and restore it again with retention.ms=-1");
+                    + " restore the topic again under another name, with retention.ms=-1");
         }
         return response.build();
     }
