@@ -12,6 +12,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SchemaAdmin;
 import io.millrace.client.admin.SchemaSource;
 import io.millrace.schema.Schemas;
+import java.io.BufferedInputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -93,7 +94,9 @@ public final class SchemaCommands extends CommandGroup {
                 int version = parts.length == 1 ? SchemaAdmin.LATEST : parseVersion(parts[1]);
                 used.add(new SchemaSource.Reference(name, parts[0], version));
             });
-            try (InputStream in = file.equals("-") ? console.in() : new FileInputStream(file)) {
+            // Without the buffer, readNBytes fails on a named pipe in Java 17.
+            try (InputStream in =
+                    file.equals("-") ? console.in() : new BufferedInputStream(new FileInputStream(file))) {
                 byte[] text = in.readNBytes(Schemas.TEXT_BYTES_MAX);
                 if (in.read() >= 0) {
                     throw new CliException(file + " exceeds " + text.length + " bytes; split it with --reference");

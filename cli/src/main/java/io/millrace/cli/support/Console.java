@@ -1,7 +1,6 @@
 package io.millrace.cli.support;
 
 import java.io.FileDescriptor;
-import java.io.FileInputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -16,7 +15,7 @@ import java.util.function.Function;
 /**
  * The standard streams and the environment of a command.
  *
- * @param in unbuffered standard input
+ * @param in standard input
  * @param out unbuffered standard output
  * @param err standard error, for human-readable text
  * @param environment the environment variables
@@ -42,7 +41,7 @@ public record Console(
      */
     public static Console ofProcess() {
         return new Console(
-                new FileInputStream(FileDescriptor.in),
+                System.in, // In Java 17, readNBytes of a plain FileInputStream fails on a pipe.
                 new FileOutputStream(FileDescriptor.out),
                 new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8),
                 System.getenv(),
