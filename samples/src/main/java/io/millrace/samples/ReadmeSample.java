@@ -18,8 +18,10 @@ public final class ReadmeSample {
     public static void main(String[] args) {
         Sample.run(args, client -> {
             Sample.createTopic(client, TOPIC, 1);
+            long before = committedOffset(client);
             example(Sample.bootstrap(args));
-            checkCommitted(client);
+            // If the topic has older records, one poll may not reach the new one.
+            Sample.require(committedOffset(client) > before, "the group has read a record");
         });
     }
 
@@ -39,12 +41,11 @@ public final class ReadmeSample {
         // README end
     }
 
-    private static void checkCommitted(MillraceClient client) {
+    private static long committedOffset(MillraceClient client) {
         TopicPartition partition = new TopicPartition(TOPIC, 0);
         try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("greeters"))) {
             OffsetAndMetadata committed = consumer.committed(List.of(partition)).get(partition);
-            long end = Sample.endOffset(client, TOPIC, 0);
-            Sample.require(committed != null && committed.offset() == end, "the group has read the record");
+            return committed == null ? 0 : committed.offset();
         }
     }
 }
