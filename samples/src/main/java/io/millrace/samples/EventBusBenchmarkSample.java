@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 
 /**
  * A benchmark of the event bus with bursts of events. It checks that every event is handled in its aggregate's order.
- * docs/benchmarks.md defines the columns.
+ * docs/benchmark-results.md has the published figures.
  *
  * <p>Each argument after the brokers adds a round of bursts, and gives its pace in events per second. With 0, each burst
  * is published at once. The default is three such rounds, which also warm up the JVMs, and two paced ones.
