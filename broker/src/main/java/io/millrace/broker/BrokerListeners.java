@@ -100,7 +100,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
     void enforceRevocations(MetadataView metadata) {
         tls.map(BrokerTls::revocations)
                 .ifPresent(list ->
-                        list.follow(metadata, () -> clients.connections().closeRevoked(list::rejects)));
+                        list.follow(metadata, isRevoked -> clients.connections().closeRevoked(isRevoked)));
     }
 
     private void registerMeters(ClientPortMeters meters, List<ClientProtocol> protocols) {

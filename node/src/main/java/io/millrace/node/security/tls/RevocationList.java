@@ -15,6 +15,8 @@ import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.WeakHashMap;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
@@ -43,9 +45,9 @@ public final class RevocationList {
 
     private volatile MetadataView metadata = new MetadataView();
     private volatile NavigableSet<CertificateId> saved = new TreeSet<>();
-    private Set<CertificateId> lastSeen = Set.of();
+    private NavigableSet<CertificateId> lastSeen = new TreeSet<>();
     private boolean hasChanged;
-    private Runnable onChange = () -> {};
+    private Consumer<Predicate<SSLSession>> onChange = isRevoked -> {};
 
     RevocationList(Path directory) {
         this.directory = directory;
@@ -60,8 +62,8 @@ public final class RevocationList {
         }
     }
 
-    /** Starts to follow the metadata. {@code closeSockets} runs after each change of the list. */
-    public synchronized void follow(MetadataView view, Runnable closeSockets) {
+    /** Starts to follow the metadata. After each change of the list, {@code closeSockets} gets the sessions to end. */
+    public synchronized void follow(MetadataView view, Consumer<Predicate<SSLSession>> closeSockets) {
         metadata = view;
         onChange = closeSockets;
     }
@@ -73,7 +75,10 @@ public final class RevocationList {
 
     /** Returns whether a certificate is revoked. This is cheap enough for every request. */
     public boolean contains(CertificateId certificate) {
-        NavigableSet<CertificateId> entries = entries();
+        return contains(entries(), certificate);
+    }
+
+    private static boolean contains(NavigableSet<CertificateId> entries, CertificateId certificate) {
         CertificateId entry = entries.ceiling(new CertificateId(certificate.serialNumber(), ""));
         while (entry != null && entry.serialNumber().equals(certificate.serialNumber())) {
             if (entry.matches(certificate)) {
@@ -84,11 +89,11 @@ public final class RevocationList {
         return false;
     }
 
-    /** Returns whether the other side of a session has presented a revoked certificate. */
-    public boolean rejects(SSLSession session) {
+    /** Returns whether the peer's certificate is revoked, and already was at the previous refresh. */
+    private boolean isDueToClose(SSLSession session) {
         return BrokerTls.certificateOf(session)
                 .map(CertificateId::of)
-                .filter(this::contains)
+                .filter(certificate -> contains(lastSeen, certificate) && contains(certificate))
                 .isPresent();
     }
 
@@ -103,9 +108,9 @@ public final class RevocationList {
     synchronized void refresh() {
         if (hasChanged) {
             Stream.of(engines.toArray(new SSLEngine[0]))
-                    .filter(engine -> rejects(engine.getSession()))
+                    .filter(engine -> isDueToClose(engine.getSession()))
                     .forEach(RevocationList::close);
-            onChange.run();
+            onChange.accept(this::isDueToClose);
         }
         NavigableSet<CertificateId> entries = entries();
         hasChanged = !entries.equals(lastSeen);

@@ -268,6 +268,26 @@ class BrokerTlsTest {
     }
 
     @Test
+    void revocationRightAfterAnotherAlsoClosesConnectionsOneCallLater() throws SSLException {
+        CertifiedKey stolen = broker(CA, 2);
+        SSLEngine client = engine(TlsFixture.client(Optional.of(stolen)), "TLSv1.3");
+        SSLEngine server = replicationPort();
+        assertThat(handshake(client, server)).isPresent();
+
+        // The lock keeps out the periodic refresh.
+        synchronized (tls.revocations()) {
+            revoke(broker(CA, 3));
+            tls.revocations().refresh();
+            revoke(stolen);
+            tls.revocations().refresh();
+            assertThat(transfer(client, server)).isOne();
+
+            tls.revocations().refresh();
+            assertThat(transfer(client, server)).isZero();
+        }
+    }
+
+    @Test
     void replacedContextIsFreedWithItsLastConnection() throws Exception {
         assumeTrue(provider.equals("auto"));
         SSLEngine client = engine(TlsFixture.client(Optional.empty()), "TLSv1.3");
@@ -339,7 +359,7 @@ class BrokerTlsTest {
         var command = new MetadataCommand.ChangeSecurity(1, UUID.randomUUID(), change);
         MetadataView view = new MetadataView();
         view.publish(new MetadataView.State(metadata.apply(2, command).next(), true, Optional.empty()));
-        tls.revocations().follow(view, () -> {});
+        tls.revocations().follow(view, isRevoked -> {});
     }
 
     /** Sends one byte, and returns the number of bytes that arrive. */
