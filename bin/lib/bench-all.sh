@@ -13,7 +13,7 @@ brief='--seconds 1 --warm-up 1 --first-warm-up 0'
 suite streams 22 '--seconds 5 --warm-up 2 --first-warm-up 30 --megabytes 500' "$brief --megabytes 10" \
   --systems millrace,millrace-kafka,millrace-grpc,millrace-secure,kafka,kafka-flushed,nats,nats-flushed \
   --scenarios read-12p,latency,1KiB-1p,1KiB-12p --only={read-12p,latency,1KiB-1p}=millrace,kafka,nats
-suite workloads 16 '--seconds 5 --warm-up 2 --first-warm-up 30' "$brief --megabytes 100" \
+suite workloads 22 '--seconds 5 --warm-up 2 --first-warm-up 45' "$brief --megabytes 100" \
   --systems millrace-kafka,kafka,nats --scenarios transactions,queues,keyed-delivery,keyed-100p,keyed-1000p
 suite failover 6 '--faults crash,freeze' '--faults crash' failover --seconds 20
 suite launch 1 '' '' launch

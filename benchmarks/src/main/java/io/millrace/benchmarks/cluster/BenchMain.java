@@ -76,10 +76,10 @@ public final class BenchMain implements Callable<Integer> {
      */
     private static final int WARM_UP_ROUND_SECONDS = 15;
     /**
-     * Paced workloads need a longer warm-up. They send few records per second, and the JIT compiler needs about 100,000
-     * on each leader to compile everything.
+     * Paced workloads and transactions need a longer warm-up. They send few records per second, and the JIT compiler
+     * needs about 100,000 on each leader to compile everything.
      */
-    private static final int PACED_WARM_UP_FACTOR = 4;
+    private static final int LOW_RATE_WARM_UP_FACTOR = 4;
 
     @Parameters(
             arity = "0..1",
@@ -125,7 +125,7 @@ public final class BenchMain implements Callable<Integer> {
             names = "--first-warm-up",
             paramLabel = "N",
             description = "Initial warm-up in seconds for each system and record size, on all servers. It is four times"
-                    + " as long for scenarios at 1,000 records/s. Default: 60.")
+                    + " as long for transactions and for scenarios at 1,000 records/s. Default: 60.")
     private int firstWarmUpSeconds = 60;
 
     @Option(
@@ -375,7 +375,8 @@ public final class BenchMain implements Callable<Integer> {
                 if (scenarios.stream().noneMatch(other -> scenario.warmsUp(other) && includes(other, system))) {
                     continue;
                 }
-                int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
+                boolean hasLowRate = scenario.kind.isPaced() || scenario == Scenario.TRANSACTIONS;
+                int total = firstWarmUpSeconds * (hasLowRate ? LOW_RATE_WARM_UP_FACTOR : 1);
                 if (scenario == Scenario.KIB_12P) { // Systems that share servers also share their warm-up.
                     total /= (int) measured.stream()
                             .filter(other -> other.servers == system.servers)

@@ -73,6 +73,8 @@ public final class NatsCluster implements ServerCluster {
         return """
                 server_name: server-%d
                 listen: "127.0.0.1:%d"
+                # The default of 64 MB disconnects a client that reads 12 streams at once.
+                max_pending: 1GB
                 jetstream { store_dir: "%s"%s }
                 cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
                 """
