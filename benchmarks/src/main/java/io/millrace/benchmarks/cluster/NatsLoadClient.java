@@ -106,6 +106,8 @@ final class NatsLoadClient implements LoadClient {
     public Receiver receive(String topic, int partitions, IntConsumer handler) throws Exception {
         JetStream streams = connection.jetStream();
         Dispatcher dispatcher = connection.createDispatcher();
+        // By default, the client drops messages beyond 64 MB. The server's flow control already bounds each stream.
+        dispatcher.setPendingLimits(0, 0);
         PushSubscribeOptions ordered =
                 PushSubscribeOptions.builder().ordered(true).build();
         for (int partition = 0; partition < partitions; partition++) {
