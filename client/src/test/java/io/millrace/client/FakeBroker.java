@@ -370,6 +370,7 @@ public final class FakeBroker {
         @Override
         public void createTopic(CreateTopicRequest request, StreamObserver<CreateTopicResponse> observer) {
             respond(observer, () -> {
+                cluster.requireController();
                 if (TopicName.validationErrorForCreate(request.getName()).isPresent()) {
                     throw FakeCluster.error(
                             Status.Code.INVALID_ARGUMENT,

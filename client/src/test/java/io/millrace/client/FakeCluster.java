@@ -117,7 +117,7 @@ public final class FakeCluster implements AutoCloseable {
     private final FakeGroupCoordinator groups = new FakeGroupCoordinator(this::topics);
     private long nextTopicId = 1;
     private int producerIdsIssued;
-    private boolean rejectsInitProducer;
+    private boolean controllerStopped;
     private int requestBytesMax = Integer.MAX_VALUE;
     private boolean strictLeaders;
 
@@ -470,15 +470,19 @@ public final class FakeCluster implements AutoCloseable {
                 .setLastStableOffset(partition.lastStableOffset());
     }
 
-    /** Fails all further requests for a producer id. */
-    synchronized void rejectInitProducer() {
-        rejectsInitProducer = true;
+    /** Fails all further requests for a producer id or a new topic. */
+    synchronized void stopController() {
+        controllerStopped = true;
+    }
+
+    synchronized void requireController() {
+        if (controllerStopped) {
+            throw error(Status.Code.UNAVAILABLE, ErrorReason.CONTROLLER_UNAVAILABLE, null, Map.of());
+        }
     }
 
     synchronized InitProducerResponse initProducer() {
-        if (rejectsInitProducer) {
-            throw error(Status.Code.UNAVAILABLE, ErrorReason.CONTROLLER_UNAVAILABLE, null, Map.of());
-        }
+        requireController();
         producerIdsIssued++;
         return InitProducerResponse.newBuilder()
                 .setProducerId(1_000 + producerIdsIssued)

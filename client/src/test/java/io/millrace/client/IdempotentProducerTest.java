@@ -74,7 +74,7 @@ class IdempotentProducerTest {
     @Test
     void recordsFailAtTheDeliveryTimeoutWithoutAProducerId() {
         cluster.createTopic("orders", 1);
-        cluster.rejectInitProducer();
+        cluster.stopController();
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(1024).withDeliveryTimeout(Duration.ofSeconds(20)));
         List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();

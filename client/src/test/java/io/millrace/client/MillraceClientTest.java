@@ -154,6 +154,21 @@ class MillraceClientTest {
     }
 
     @Test
+    void unreachableBrokerDoesNotHideTheErrorOfAnother() {
+        for (int alive = 1; alive <= 3; alive++) {
+            try (ClientFixture outage = new ClientFixture()) {
+                outage.cluster.stopController();
+                outage.cluster.broker(alive % 3 + 1).kill();
+                outage.cluster.broker((alive + 1) % 3 + 1).kill();
+                MillraceException failure = catchThrowableOfType(
+                        MillraceException.class, () -> outage.client.admin().createTopic("orders", 1, 1));
+                assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONTROLLER_UNAVAILABLE);
+                assertThat(failure.isOutcomeUnknown()).isFalse();
+            }
+        }
+    }
+
+    @Test
     void expiredMetadataIsRefreshedWhileInUse() {
         cluster.createTopic("orders", 1);
         write("orders", 1);

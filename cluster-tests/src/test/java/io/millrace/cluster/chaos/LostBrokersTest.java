@@ -191,12 +191,15 @@ class LostBrokersTest {
 
         try (MillraceClient one = connectTo(cluster, controller);
                 MillraceClient other = connectTo(cluster, DRAINED)) {
+            // Connect first, so that a slow start cannot use up the timeout of the change.
+            for (Admin admin : List.of(one.admin(), other.admin())) {
+                assertThat(admin.describeCluster().brokers()).hasSize(4);
+            }
             var failures = Stream.of(one, other)
                     .map(client -> CompletableFuture.supplyAsync(
                             () -> createTopicFailure(client.admin()), task -> new Thread(task, "asker").start()))
                     .toList();
             for (Admin admin : List.of(one.admin(), other.admin())) {
-                assertThat(admin.describeCluster().brokers()).hasSize(4);
                 assertThat(admin.listTopics(false))
                         .extracting(TopicDescription::name)
                         .containsExactly("alone", Load.topic());
@@ -217,6 +220,7 @@ class LostBrokersTest {
                 // The outcome is unknown if the metadata leader had already appended the request when it lost its
                 // quorum. There is no response if the client times out just before it arrives.
                 assertThat(failure.join().errorCode())
+                        .as(failure.join().getMessage())
                         .isIn(ErrorCode.CONTROLLER_UNAVAILABLE, ErrorCode.OUTCOME_UNKNOWN, ErrorCode.NO_RESPONSE);
             }
         }

@@ -261,6 +261,9 @@ public final class RetryingCaller implements AutoCloseable {
         private int failures;
         private int consecutiveFailures;
         private @Nullable ErrorCode lastErrorCode;
+        /** The last retriable error that a broker returned. */
+        private @Nullable MillraceException lastRejection;
+
         private boolean anyOutcomeUnknown;
         /**
          * Whether an attempt has started and has no outcome yet. This field and the next are guarded by {@code this}.
@@ -409,6 +412,9 @@ public final class RetryingCaller implements AutoCloseable {
             consecutiveFailures = failure.errorCode() == lastErrorCode ? consecutiveFailures + 1 : 1;
             lastErrorCode = failure.errorCode();
             onAttemptEnded(failure);
+            if (failure.isRetriable() && !failure.errorCode().isConnectionError()) {
+                lastRejection = failure;
+            }
             if (failure.errorCode() == ErrorCode.TLS_HANDSHAKE_FAILED) {
                 tlsFailures.put(address, failure);
             }
@@ -430,7 +436,7 @@ public final class RetryingCaller implements AutoCloseable {
                             remaining(),
                             random);
             if (delay.isEmpty()) {
-                result.completeExceptionally(ClientErrors.afterAttempts(failure, describe(failure), anyOutcomeUnknown));
+                result.completeExceptionally(finalError(failure));
             } else if (delay.get().isZero()) {
                 next();
             } else {
@@ -464,6 +470,17 @@ public final class RetryingCaller implements AutoCloseable {
             return failure.errorCode() == ErrorCode.CONNECTION_FAILED
                     && connections.haveAllFailed(metadata.addresses())
                     && elapsed().compareTo(settings.firstContactTimeout()) >= 0;
+        }
+
+        /** If any broker could have served the call, its rejection says more than a later attempt that was not sent. */
+        private MillraceException finalError(MillraceException last) {
+            if (lastRejection != null
+                    && last.errorCode() == ErrorCode.CONNECTION_FAILED
+                    && request.route() instanceof Route.AnyBroker) {
+                String message = lastRejection.getMessage() + "; last attempt: " + describe(last);
+                return ClientErrors.afterAttempts(lastRejection, message, anyOutcomeUnknown);
+            }
+            return ClientErrors.afterAttempts(last, describe(last), anyOutcomeUnknown);
         }
 
         private String describe(MillraceException failure) {
