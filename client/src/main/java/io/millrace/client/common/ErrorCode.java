@@ -213,7 +213,10 @@ public enum ErrorCode {
     /** The schema registry has refused the request. Metadata: {@code code}, as in Confluent's Schema Registry. */
     SCHEMA_ERROR(Effect.REFUSED),
 
-    /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
+    /**
+     * The client could not connect, so the request was not sent. Metadata: {@code address}. If any broker can serve the
+     * request, and one returned a retriable error in an earlier attempt, the call fails with that error instead.
+     */
     CONNECTION_FAILED(Effect.NOT_APPLIED),
     /**
      * The TLS handshake with every known broker failed for a reason that a retry cannot fix. Metadata: {@code address},
