@@ -9,7 +9,7 @@ import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.StalledRecord;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;

@@ -46,21 +46,22 @@ import io.millrace.node.security.quota.Quotas;
 import io.millrace.node.storage.DiskMonitor;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.dispatch.ClientDispatchers;
+import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.ElectionLimiter;
+import io.millrace.partition.raft.runtime.RaftContext;
 import io.millrace.partition.raft.runtime.ReassignmentThrottle;
-import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.raft.transport.PeerRoute;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.PartitionKey;
 import java.nio.file.Files;
 import java.time.Clock;
@@ -372,6 +373,6 @@ final class NodeWiring {
     }
 
     private static DispatcherSelector logDispatcher() {
-        return DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER);
+        return DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER);
     }
 }

@@ -10,7 +10,7 @@ import io.millrace.api.metrics.BrokerMetrics;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.StalledRecord;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;

@@ -18,7 +18,7 @@ import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.KnownMembers;
-import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.runtime.RaftContext;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
@@ -58,13 +58,13 @@ class BrokerLifecycleTest {
             ActorSystem<?> system = broker.broker().system();
             int threads = system.settings()
                     .config()
-                    .getInt(ReplicaContext.LOG_DISPATCHER + ".fork-join-executor.parallelism-max");
+                    .getInt(RaftContext.LOG_DISPATCHER + ".fork-join-executor.parallelism-max");
             Semaphore busy = new Semaphore(0);
             Semaphore done = new Semaphore(0);
             try {
                 for (int i = 0; i < threads; i++) {
                     system.dispatchers()
-                            .lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER))
+                            .lookup(DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER))
                             .execute(() -> {
                                 busy.release();
                                 done.acquireUninterruptibly();

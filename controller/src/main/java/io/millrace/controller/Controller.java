@@ -30,7 +30,7 @@ import io.millrace.controller.reassignment.AutoChangeScheduler;
 import io.millrace.controller.reassignment.ReplicaBalanceManager;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
-import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.routing.PeerRouter;
 import java.time.Clock;
 import java.util.Optional;
 import java.util.UUID;

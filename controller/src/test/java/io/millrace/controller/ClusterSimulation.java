@@ -4,7 +4,8 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.sim.ObservableStateMachine;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.sim.HashingStateMachine;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
 import io.millrace.partition.sim.SimulationFailure;
@@ -97,7 +98,7 @@ public final class ClusterSimulation {
                     SimulatedGroup group = brokers.bootstrap(
                             topic.name() + "-" + partition,
                             topic.bootstrapReplicas(partition),
-                            ObservableStateMachine::ofPartition);
+                            () -> new HashingStateMachine(new PartitionStateMachine()));
                     groups.put(name, group);
                     group.startClients();
                 }

@@ -21,7 +21,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.millrace.controller;
 
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 
 /** A router for which no broker is reachable. */
 public enum NoReplicas implements PeerRouter {

@@ -27,8 +27,7 @@ class PurityTest {
             "io.millrace.partition.raft.message..",
             "io.millrace.partition.raft.model..",
             "io.millrace.partition.raft.snapshot..",
-            "io.millrace.partition.producer..",
-            "io.millrace.partition.replica.offsets..");
+            "io.millrace.partition.producer..");
 
     private static final DescribedPredicate<JavaClass> PLAIN_JAVA = resideInAnyPackage(
             "java.lang",

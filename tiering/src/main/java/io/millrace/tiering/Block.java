@@ -1,7 +1,7 @@
 package io.millrace.tiering;
 
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;

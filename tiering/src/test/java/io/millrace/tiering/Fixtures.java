@@ -2,9 +2,9 @@ package io.millrace.tiering;
 
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.TestDisk;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.replica.TestDisk;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -21,6 +21,7 @@ import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.TieringCheck;
 import io.millrace.partition.replica.remote.TieringPolicy;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.TransactionMarker;
@@ -96,7 +97,7 @@ final class TieredGroup implements AutoCloseable {
     private Optional<TieringPolicy> policy(ReplicaId id) {
         RemoteLog log = storages.computeIfAbsent(
                         id.brokerId(),
-                        broker -> new TieredStorage(store, new TieredStorage.Settings(0, 2, ReplicaGroup.TIMEOUT)))
+                        broker -> new TieredStorage(store, new TieredStorage.Settings(0, 2, RaftFixtures.TIMEOUT)))
                 .logOf(id, partition);
         boolean restored = partition.sourceDirectory().isPresent();
         return enabled
@@ -229,7 +230,7 @@ final class TieredGroup implements AutoCloseable {
 
     /** Repeats the periodic checks until an assertion holds. */
     void await(Runnable assertion) {
-        replies.awaitAssert(ReplicaGroup.TIMEOUT, Duration.ofMillis(10), () -> {
+        replies.awaitAssert(RaftFixtures.TIMEOUT, Duration.ofMillis(10), () -> {
             check();
             assertion.run();
             return true;
@@ -238,7 +239,7 @@ final class TieredGroup implements AutoCloseable {
 
     private PartitionReply ask(int broker, Function<ActorRef<PartitionReply>, PartitionCommand> request) {
         actors.replica(broker).tell(request.apply(replies.getRef()));
-        return replies.receiveMessage(ReplicaGroup.TIMEOUT);
+        return replies.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     static <T> T as(Class<T> type, @Nullable Object value) {

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.CompactedLogStore;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests of real replicas with the real {@link TieredStorage}. The record at offset n has the timestamp n seconds. */
 class TieredPartitionTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("tiered", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("tiered", RaftFixtures.CONFIG);
 
     private final MemoryStore store = new MemoryStore();
     private final List<TieredGroup> groups = new ArrayList<>();

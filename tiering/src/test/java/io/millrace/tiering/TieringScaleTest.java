@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.SimulatedStorage;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
@@ -125,7 +125,7 @@ class TieringScaleTest {
             entry.writeBytes(
                     new TransactionMarker(7, (short) 0, i, false).toBatch(0).toByteArray());
         }
-        ActorTestKit kit = ActorTestKit.create("aborts", ReplicaGroup.CONFIG);
+        ActorTestKit kit = ActorTestKit.create("aborts", RaftFixtures.CONFIG);
         try (TieredGroup group = new TieredGroup(kit, store, Optional.empty(), 1 << 20, 1)) {
             group.awaitLeader();
             group.enabled = true;

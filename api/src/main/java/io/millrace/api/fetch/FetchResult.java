@@ -5,7 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.net.ClientText;
-import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.protobuf.ByteStrings;

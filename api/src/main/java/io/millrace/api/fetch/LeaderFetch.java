@@ -10,7 +10,7 @@ import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
-import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;

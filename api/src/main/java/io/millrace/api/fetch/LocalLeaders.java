@@ -3,7 +3,7 @@ package io.millrace.api.fetch;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.LoadMeter;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.util.Optional;
 
 /** The lookup of the leaders on this broker. Thread-safe. */

@@ -2,7 +2,7 @@ package io.millrace.api.fetch;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
-import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.record.RecordLimits;
 import java.util.ArrayList;

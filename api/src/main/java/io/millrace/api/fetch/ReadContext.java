@@ -8,7 +8,7 @@ import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.quota.RateQuota;
 import io.millrace.partition.pacing.Backoff;
-import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import java.util.OptionalInt;

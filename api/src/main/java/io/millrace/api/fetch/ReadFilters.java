@@ -10,7 +10,7 @@ import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.dispatch.FairExecutor;
 import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

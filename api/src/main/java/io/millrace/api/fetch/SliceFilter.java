@@ -2,8 +2,8 @@ package io.millrace.api.fetch;
 
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.protocol.record.RecordCursor;

@@ -23,6 +23,7 @@ import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.transport.PeerConnections;
 import io.millrace.partition.raft.transport.PeerRejections;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.TopicName;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -254,7 +255,7 @@ public final class BrokerGauges {
         groupLags.update(sources.groupLags().latest());
         Map<String, ?> existing = sources.metadata().current().topics();
         Map<String, Long> bytesByLabel = new TreeMap<>();
-        sources.logs().sizeBytesByTopic().forEach((topic, bytes) -> {
+        sources.logs().sizeBytesBy(member -> ReplicaId.of(member).topic()).forEach((topic, bytes) -> {
             if (existing.containsKey(topic)) { // a log may outlive its topic for a moment
                 topics.of(topic);
             }

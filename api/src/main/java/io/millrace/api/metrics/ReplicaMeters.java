@@ -5,7 +5,8 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.millrace.partition.metrics.ReplicaMetrics;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.MemberId;
+import io.millrace.partition.routing.ReplicaId;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -150,7 +151,8 @@ public final class ReplicaMeters implements ReplicaMetrics {
     }
 
     @Override
-    public void quiesced(ReplicaId replica, boolean isQuiesced) {
+    public void quiesced(MemberId member, boolean isQuiesced) {
+        ReplicaId replica = ReplicaId.of(member);
         if (isQuiesced) {
             quiescedReplicas.add(replica);
         } else {

@@ -7,7 +7,7 @@ import io.micrometer.core.instrument.Timer;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.routing.RequestListener;
-import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.Arrays;
 import java.util.List;

@@ -3,8 +3,8 @@ package io.millrace.api.fetch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.routing.PartitionTarget;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;

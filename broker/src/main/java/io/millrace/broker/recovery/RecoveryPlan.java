@@ -2,7 +2,7 @@ package io.millrace.broker.recovery;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.node.storage.ClusterIdentity;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;

@@ -10,7 +10,7 @@ import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.TopicName;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

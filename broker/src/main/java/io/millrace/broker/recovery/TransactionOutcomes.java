@@ -3,7 +3,7 @@ package io.millrace.broker.recovery;
 import io.millrace.broker.recovery.RecoveryPlan.Action;
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
 import io.millrace.partition.producer.OpenTransaction;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.record.TransactionMarker;
 import java.util.List;
 import java.util.Map;

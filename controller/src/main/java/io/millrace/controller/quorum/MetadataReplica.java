@@ -20,9 +20,6 @@ import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.RaftEvent;
@@ -31,6 +28,9 @@ import io.millrace.partition.replica.LeadershipTransfer;
 import io.millrace.partition.replica.PendingStatusRequests;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
@@ -229,7 +229,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onPeerMessage(ReplicaMessage.PeerMessage message) {
-        raft.tell(new RaftCommand.Deliver(message));
+        raft.tell(new RaftCommand.Deliver(message.message()));
         return this;
     }
 

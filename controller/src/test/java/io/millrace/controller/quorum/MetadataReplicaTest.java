@@ -32,12 +32,12 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -495,7 +495,7 @@ class MetadataReplicaTest {
 
         replica.tell(message);
 
-        raft.expectMessage(new RaftCommand.Deliver(message));
+        raft.expectMessage(new RaftCommand.Deliver(message.message()));
     }
 
     @Test

@@ -1,8 +1,8 @@
 package io.millrace.coordinator.runtime;
 
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatch;

@@ -4,7 +4,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.format.StalledWritesCommand;
 import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.Sha256;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;

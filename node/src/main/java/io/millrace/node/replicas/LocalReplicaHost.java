@@ -18,6 +18,7 @@ import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.routing.RequestRouter;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.DataDirectory;
+import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.producer.DedupBounds;
@@ -25,12 +26,9 @@ import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.RaftActor;
+import io.millrace.partition.raft.runtime.RaftContext;
 import io.millrace.partition.raft.runtime.RaftGroup;
-import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.raft.transport.PeerConnections;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.raft.transport.PeerRoute;
@@ -41,6 +39,9 @@ import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.SegmentPolicy;
+import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
@@ -103,7 +104,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         this.messaging = PeerMessaging.of(parent.getSystem());
         ReplicaContext context = contextFor.apply(this);
         this.metadataReplica = parent.spawn(
-                metadataHost(context), "metadata", DispatcherSelector.fromConfig(ReplicaContext.METADATA_DISPATCHER));
+                metadataHost(context), "metadata", DispatcherSelector.fromConfig(RaftContext.METADATA_DISPATCHER));
         this.sharding = new ReplicaSharding(parent.getSystem(), settings.brokerId(), id -> behaviorOf(id, context));
         messaging.registerAll(
                 SERVICE,

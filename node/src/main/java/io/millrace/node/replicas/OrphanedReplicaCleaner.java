@@ -4,7 +4,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.FileStorage;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

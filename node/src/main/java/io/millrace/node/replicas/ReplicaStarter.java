@@ -5,13 +5,13 @@ import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.ReservedAddresses;
 import io.millrace.partition.raft.transport.InboundFrame;
 import io.millrace.partition.raft.transport.PeerTransport;
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -36,12 +36,12 @@ final class ReplicaStarter {
             transport.register(ReservedAddresses.NOT_RUNNING, context.getSelf()::tell);
             return Behaviors.receiveMessage(frame -> {
                 frame.release();
-                PartitionKey group = frame.group();
-                String topic = starter.topicName(group.topicId(), view.current());
-                if (topic != null && group.partition() >= 0 && frame.bytes().remaining() <= FRAME_BYTES_MAX) {
+                GroupKey group = frame.group();
+                String topic = starter.topicName(group.id(), view.current());
+                if (topic != null && group.index() >= 0 && frame.bytes().remaining() <= FRAME_BYTES_MAX) {
                     try {
                         replicas.send(
-                                new ReplicaId(topic, group.topicId(), group.partition(), brokerId),
+                                new ReplicaId(topic, group.id(), group.index(), brokerId),
                                 new ReplicaMessage.PeerMessage(frame.toRaftMessage()));
                     } catch (IllegalArgumentException e) {
                         frame.reject(String.valueOf(e.getMessage()));

@@ -10,10 +10,10 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import io.millrace.partition.pacing.Backoff;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.runtime.RaftContext;
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.Function;
@@ -170,7 +170,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
                             }
                             return Behaviors.stopped();
                         }),
-                        DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
+                        DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER));
     }
 
     private void restart() {

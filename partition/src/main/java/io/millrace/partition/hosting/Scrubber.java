@@ -12,7 +12,7 @@ import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.cache.OpenLogs.OpenLog;
 import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.runtime.RaftContext;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A background scrubber that repeatedly reads all logs of a broker at a limited rate, so that corruption is found while
- * other replicas still have the data. It blocks and must run on {@link ReplicaContext#LOG_DISPATCHER}.
+ * other replicas still have the data. It blocks and must run on {@link RaftContext#LOG_DISPATCHER}.
  *
  * <p>Reads go through the page cache, so corruption on disk is found only once a page is reloaded. After the first
  * error in a log, the scrubber moves to the next log, because that replica must be rebuilt anyway.
@@ -93,7 +93,7 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
                 timers.startSingleTimer(Next.INSTANCE, interval);
                 return this;
             }
-            replica = open.get().replica();
+            replica = open.get().member().entityId();
             nextIndex = open.get().log().firstIndex();
             compacted = open.get().log().compacted().summary().orElse(null);
             compactedPosition = 0;

@@ -1,6 +1,6 @@
 package io.millrace.partition.metrics;
 
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;

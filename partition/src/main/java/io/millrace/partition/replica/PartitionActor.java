@@ -13,6 +13,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.japi.function.Function;
+import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.raft.leader.RaftStatus;
@@ -23,14 +24,12 @@ import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.raft.runtime.RaftActor;
 import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.RaftContext;
 import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.runtime.RaftGroup;
-import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -52,6 +51,8 @@ import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.recovery.ProducerSnapshotStore;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
 import io.millrace.partition.replica.remote.TieringCheck;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
@@ -151,7 +152,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                         .withManifest(manifest.get()));
 
         Executor logDispatcher =
-                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
+                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER));
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
         this.producerState = new ProducerStateManager(
                 actor, spec.id(), spec.dedup(), disk, logDispatcher, snapshotIntervalBytes, new ProducerStateOwner());
@@ -300,7 +301,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     // Requests
 
     private void onPeerMessage(ReplicaMessage.PeerMessage message) {
-        sendIfRunning(new RaftCommand.Deliver(message));
+        sendIfRunning(new RaftCommand.Deliver(message.message()));
     }
 
     private void onReassign(PartitionControl.Reassign request) {

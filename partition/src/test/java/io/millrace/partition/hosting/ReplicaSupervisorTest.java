@@ -7,8 +7,8 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.raft.RaftFixtures;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that no request is lost while a replica restarts. */
 class ReplicaSupervisorTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("supervised", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("supervised", RaftFixtures.CONFIG);
 
     /** The number of replica instances started so far. */
     private final AtomicInteger instances = new AtomicInteger();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.CompactedLogStore;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
@@ -14,9 +15,8 @@ import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.compaction.CleanedLog;
+import io.millrace.partition.routing.ReplicaId;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 
 @Tag("slow")
 class ScrubberTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("scrubber", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("scrubber", RaftFixtures.CONFIG);
     private static final int ENTRIES = 100;
     private static final int PAYLOAD_BYTES = 20_000;
 
@@ -41,7 +41,7 @@ class ScrubberTest {
     @AfterEach
     void close() throws IOException {
         if (scrubber != null) {
-            KIT.stop(scrubber, ReplicaGroup.TIMEOUT);
+            KIT.stop(scrubber, RaftFixtures.TIMEOUT);
         }
         for (SegmentedLog log : all) {
             log.close();
@@ -80,9 +80,9 @@ class ScrubberTest {
         SimulatedStorage intact = open("first", ENTRIES);
         flip(open("second", ENTRIES), 1, 30_000);
         scrub(1L << 30, Duration.ofMillis(1));
-        reports.receiveMessage(ReplicaGroup.TIMEOUT);
+        reports.receiveMessage(RaftFixtures.TIMEOUT);
         reports.awaitAssert(
-                ReplicaGroup.TIMEOUT,
+                RaftFixtures.TIMEOUT,
                 () -> { // at the latest between two passes
                     assertThat(intact.openFiles()).isEqualTo(1);
                     return null;
@@ -97,10 +97,10 @@ class ScrubberTest {
         storage.tooManyOpenFiles(true);
         scrub(1L << 30, Duration.ofMillis(1));
         reports.awaitAssert(
-                ReplicaGroup.TIMEOUT, () -> assertThat(storage.failedOpens()).isGreaterThan(3));
+                RaftFixtures.TIMEOUT, () -> assertThat(storage.failedOpens()).isGreaterThan(3));
         flip(storage, 1, 30_000);
         storage.tooManyOpenFiles(false);
-        assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT)).contains("checksum");
+        assertThat(reports.receiveMessage(RaftFixtures.TIMEOUT)).contains("checksum");
     }
 
     @Test
@@ -111,7 +111,7 @@ class ScrubberTest {
         partition.storage.flipBit(CompactedLogStore.FILE, 300_500, 0);
         logs.register(new ReplicaId("table", 1, 0, 1), partition.log, reports.getRef()::tell);
         scrub(1L << 30, Duration.ofMillis(1));
-        assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT)).contains(CompactedLogStore.FILE, "checksum");
+        assertThat(reports.receiveMessage(RaftFixtures.TIMEOUT)).contains(CompactedLogStore.FILE, "checksum");
     }
 
     @Test
@@ -129,9 +129,9 @@ class ScrubberTest {
         flip(late, lastSegment, 64 + 41 + 100);
         scrub(1L << 30, Duration.ofMillis(1));
         for (int round = 0; round < 3; round++) {
-            assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT))
+            assertThat(reports.receiveMessage(RaftFixtures.TIMEOUT))
                     .contains("first", "entry 2", "00000000000000000001.log");
-            assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT)).contains("second", "entry " + lastSegment);
+            assertThat(reports.receiveMessage(RaftFixtures.TIMEOUT)).contains("second", "entry " + lastSegment);
         }
     }
 
@@ -142,7 +142,7 @@ class ScrubberTest {
         flip(corrupted, 1, 30_000);
         all.get(0).close();
         scrub(1L << 30, Duration.ofMillis(1));
-        assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT)).contains("second");
+        assertThat(reports.receiveMessage(RaftFixtures.TIMEOUT)).contains("second");
     }
 
     @Test
@@ -151,7 +151,7 @@ class ScrubberTest {
         open("second", ENTRIES);
         flip(open("third", 1), 1, 64 + 41 + 100);
         scrub(1_000, Duration.ofMillis(1)); // at this rate, the first chunk of the second log takes several minutes
-        assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT)).contains("first");
+        assertThat(reports.receiveMessage(RaftFixtures.TIMEOUT)).contains("first");
         reports.expectNoMessage(Duration.ofSeconds(5));
     }
 }

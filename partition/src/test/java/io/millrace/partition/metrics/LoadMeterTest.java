@@ -5,15 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.routing.ReplicaId;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -32,7 +33,7 @@ class LoadMeterTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("load", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("load", RaftFixtures.CONFIG);
     }
 
     @AfterAll
@@ -47,7 +48,7 @@ class LoadMeterTest {
     }
 
     private static void await(Runnable condition) {
-        kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             condition.run();
             return null;
         });
@@ -66,7 +67,7 @@ class LoadMeterTest {
                 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             ActorRef<PartitionCommand> ref = leader.leaderRef().orElseThrow();
-            Payload batch = ReplicaGroup.batch("one", "two");
+            Payload batch = RaftFixtures.batch("one", "two");
             int bytes = batch.sizeBytes();
             assertThat(group.produce(ref, 2, batch)).isInstanceOf(PartitionReply.Produced.class);
             assertThat(group.readAll(ref)).hasSize(2);
@@ -88,7 +89,7 @@ class LoadMeterTest {
             TestProbe<PartitionReply> replies = kit.createTestProbe();
             group.replica(leader.replica().brokerId())
                     .tell(new PartitionCommand.TransferLeadership(1, OptionalInt.of(follower), replies.getRef()));
-            replies.expectMessage(ReplicaGroup.TIMEOUT, new PartitionReply.LeadershipTransferred(1, follower));
+            replies.expectMessage(RaftFixtures.TIMEOUT, new PartitionReply.LeadershipTransferred(1, follower));
             await(() -> assertThat(ledPartitions(group)).containsOnlyKeys(group.id(follower)));
         }
     }

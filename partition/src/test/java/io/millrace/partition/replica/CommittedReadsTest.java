@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.log.segment.LogSettings;
@@ -40,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests reads, retention and compaction of real replicas whose logs have transactions. */
 class CommittedReadsTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("committed-reads", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("committed-reads", RaftFixtures.CONFIG);
     private static final ReadMode COMMITTED = new ReadMode(true, false, true);
     private static final ReadMode UNCOMMITTED = new ReadMode(true, false, false);
     private static final CompactionPolicy POLICY = new CompactionPolicy(1_000, 0, Long.MAX_VALUE, 0);
@@ -142,7 +143,7 @@ class CommittedReadsTest {
 
             end(group, A, true);
 
-            assertThat(waiting.receiveSeveralMessages(2, ReplicaGroup.TIMEOUT))
+            assertThat(waiting.receiveSeveralMessages(2, RaftFixtures.TIMEOUT))
                     .extracting(reply -> ((Fetched) reply).batches().nextOffset())
                     .containsExactly(4L, 4L);
         }
@@ -369,7 +370,7 @@ class CommittedReadsTest {
         Payload payload = Payload.wrap(batch.toByteArray());
         group.replica(leader)
                 .tell(new PartitionCommand.Produce(1, payload, count, Payload.EMPTY, number, replies.getRef()));
-        replies.expectMessageClass(PartitionReply.Produced.class, ReplicaGroup.TIMEOUT);
+        replies.expectMessageClass(PartitionReply.Produced.class, RaftFixtures.TIMEOUT);
     }
 
     /** Seals the leader's active segment. */
@@ -386,12 +387,12 @@ class CommittedReadsTest {
 
     private Fetched fetch(ReplicaGroup group, int broker, long offset, int maxBytes, ReadMode mode) {
         group.replica(broker).tell(new PartitionCommand.Fetch(1, offset, maxBytes, 1, 0, mode, replies.getRef()));
-        return replies.expectMessageClass(Fetched.class, ReplicaGroup.TIMEOUT);
+        return replies.expectMessageClass(Fetched.class, RaftFixtures.TIMEOUT);
     }
 
     private Fetched zeroCopyFetch(ReplicaGroup group, long offset, int maxBytes, ReadMode mode) {
         group.replica(1).tell(new PartitionCommand.Fetch(1, offset, maxBytes, 1, 0, mode, maxBytes, replies.getRef()));
-        return replies.expectMessageClass(Fetched.class, ReplicaGroup.TIMEOUT);
+        return replies.expectMessageClass(Fetched.class, RaftFixtures.TIMEOUT);
     }
 
     /** Reads to the end in steps of a few batches, and returns the records without markers. */
@@ -415,12 +416,12 @@ class CommittedReadsTest {
 
     private Offsets search(ReplicaGroup group, long millis, ReadMode mode) {
         group.replica(1).tell(new PartitionCommand.GetOffsets(1, OptionalLong.of(millis), mode, replies.getRef()));
-        return replies.expectMessageClass(Offsets.class, ReplicaGroup.TIMEOUT);
+        return replies.expectMessageClass(Offsets.class, RaftFixtures.TIMEOUT);
     }
 
     private PartitionReply deleteRecords(ReplicaGroup group, long offset) {
         group.replica(1).tell(new PartitionCommand.DeleteRecords(1, offset, replies.getRef()));
-        return replies.receiveMessage(ReplicaGroup.TIMEOUT);
+        return replies.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     /** Compacts until the replica stores exactly these records. */
@@ -436,7 +437,7 @@ class CommittedReadsTest {
     }
 
     private void await(Runnable assertion) {
-        replies.awaitAssert(ReplicaGroup.TIMEOUT, Duration.ofMillis(10), () -> {
+        replies.awaitAssert(RaftFixtures.TIMEOUT, Duration.ofMillis(10), () -> {
             assertion.run();
             return null;
         });

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.CompactedLogStore;
+import io.millrace.partition.raft.log.TestDisk;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.message.Message;
@@ -13,7 +15,6 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.TransferOutcome;
 import io.millrace.partition.raft.snapshot.CompactedLogId;
@@ -26,6 +27,7 @@ import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.partition.routing.ReplicaMessage.PeerMessage;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
@@ -43,7 +45,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests that a real replica can be built from its leader's compacted log (decision 045). */
 @Tag("slow")
 class CompactedReplicationTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("compacted-replication", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("compacted-replication", RaftFixtures.CONFIG);
 
     /** Stable leaders, and chunks that are much smaller than the compacted log. */
     private static final RaftSettings RAFT = new RaftSettings(50, 1_500, 3_000, 5, 300, 8 << 20, 64);
@@ -123,7 +125,7 @@ class CompactedReplicationTest {
 
             TestProbe<TransferOutcome> outcome = KIT.createTestProbe();
             group.raft(leaderId).tell(new RaftCommand.TransferLeadership(new NodeId(lagging), outcome.getRef()));
-            outcome.expectMessage(ReplicaGroup.TIMEOUT, new TransferOutcome.Transferred());
+            outcome.expectMessage(RaftFixtures.TIMEOUT, new TransferOutcome.Transferred());
             LeaderObserved second = group.awaitLeader(first.term());
             assertThat(second.replica().brokerId()).isEqualTo(lagging);
             ActorRef<PartitionCommand> successor = second.leaderRef().orElseThrow();
@@ -212,7 +214,7 @@ class CompactedReplicationTest {
     }
 
     private static void await(Runnable assertions) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertions.run();
             return null;
         });

@@ -8,6 +8,7 @@ import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.storage.Disk;
@@ -55,7 +56,7 @@ class DeduplicationTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("replicas", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("replicas", RaftFixtures.CONFIG);
     }
 
     @AfterAll
@@ -122,11 +123,11 @@ class DeduplicationTest {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             for (int i = 0; i < 200; i++) {
-                Payload batch = ReplicaGroup.batch("own " + i, "common");
+                Payload batch = RaftFixtures.batch("own " + i, "common");
                 leader.tell(
                         new PartitionCommand.Produce(i, batch, 2, ContentHashes.of(batch, 1 << 20), probe.getRef()));
             }
-            List<PartitionReply> responses = probe.receiveSeveralMessages(200, ReplicaGroup.TIMEOUT);
+            List<PartitionReply> responses = probe.receiveSeveralMessages(200, RaftFixtures.TIMEOUT);
             List<String> records = group.readAll(leader);
             assertThat(records).hasSize(201).doesNotHaveDuplicates();
             int common = records.indexOf("common");

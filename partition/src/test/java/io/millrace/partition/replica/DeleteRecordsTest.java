@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.log.segment.LogSettings;
@@ -38,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the replicated log start offset, and the topic's limits for the active segment. */
 @Tag("slow")
 class DeleteRecordsTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("delete-records", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("delete-records", RaftFixtures.CONFIG);
     private static final ReadMode ANY_REPLICA = new ReadMode(true, false);
     private static final int SMALL_SEGMENT = 500;
     private static final int LARGE_SEGMENT = 1 << 20;
@@ -151,7 +152,7 @@ class DeleteRecordsTest {
             assertThat(group.status(leaderId).logStartOffset()).isEqualTo(1);
             await(() -> assertThat(group.status(follower).state()).isEqualTo("RUNNING"));
             assertThat(fetch(group.replica(follower), 0, ANY_REPLICA)).isInstanceOf(PartitionReply.NotLeader.class);
-            assertThat(pending.receiveMessage(ReplicaGroup.TIMEOUT))
+            assertThat(pending.receiveMessage(RaftFixtures.TIMEOUT))
                     .isInstanceOfAny(PartitionReply.OutcomeUnknown.class, PartitionReply.NotLeader.class);
         }
     }
@@ -234,7 +235,7 @@ class DeleteRecordsTest {
             Function<ActorRef<PartitionReply>, PartitionCommand> command, ActorRef<? super PartitionCommand> replica) {
         TestProbe<PartitionReply> probe = KIT.createTestProbe();
         replica.tell(command.apply(probe.getRef()));
-        return probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private static Payload batchAt(long... timestamps) {
@@ -247,7 +248,7 @@ class DeleteRecordsTest {
     }
 
     private static void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertion.run();
             return null;
         });

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
+import io.millrace.partition.raft.log.TestDisk;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.runtime.LogWriterTest;
@@ -28,7 +30,7 @@ import org.junit.jupiter.api.Test;
 /** Tests which records survive failures when they are acknowledged before being fsynced. */
 @Tag("slow")
 class FlushPolicyTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("flushes", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("flushes", RaftFixtures.CONFIG);
 
     private static long lastTopicId = 3_000;
 
@@ -83,7 +85,7 @@ class FlushPolicyTest {
     }
 
     private static void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertion.run();
             return null;
         });
@@ -284,7 +286,7 @@ class FlushPolicyTest {
         TestProbe<TransferOutcome> transferred = KIT.createTestProbe();
         group.raft(second.replica().brokerId())
                 .tell(new RaftCommand.TransferLeadership(new NodeId(survivor), transferred.getRef()));
-        assertThat(transferred.receiveMessage(ReplicaGroup.TIMEOUT)).isInstanceOf(TransferOutcome.Transferred.class);
+        assertThat(transferred.receiveMessage(RaftFixtures.TIMEOUT)).isInstanceOf(TransferOutcome.Transferred.class);
         LeaderObserved third = group.awaitLeader(second.term());
         assertThat(third.replica().brokerId()).isEqualTo(survivor);
         assertThat(group.readAll(ref(third))).containsExactly("a");

@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.SequenceVerdict.UnknownProducer;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
@@ -43,7 +44,7 @@ class IdempotentProduceTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("replicas", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("replicas", RaftFixtures.CONFIG);
     }
 
     @AfterAll
@@ -102,9 +103,9 @@ class IdempotentProduceTest {
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             for (int i = 0; i < 100; i++) {
                 leader.tell(
-                        new PartitionCommand.Produce(i, ReplicaGroup.batchOf(7, 0, 0, "a", "b"), 2, probe.getRef()));
+                        new PartitionCommand.Produce(i, RaftFixtures.batchOf(7, 0, 0, "a", "b"), 2, probe.getRef()));
             }
-            List<PartitionReply> responses = probe.receiveSeveralMessages(100, ReplicaGroup.TIMEOUT);
+            List<PartitionReply> responses = probe.receiveSeveralMessages(100, RaftFixtures.TIMEOUT);
             assertThat(responses).allSatisfy(response -> assertThat(((Produced) response).baseOffset())
                     .isEqualTo(1));
             assertThat(responses)

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
@@ -32,7 +33,7 @@ class LeadershipTransferTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("hand-over", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("hand-over", RaftFixtures.CONFIG);
     }
 
     @AfterAll
@@ -57,7 +58,7 @@ class LeadershipTransferTest {
         assertThat(group.produce(leader.leaderRef().orElseThrow(), "before"))
                 .isInstanceOf(PartitionReply.Produced.class);
         // The write is committed, but the third replica may have only just started.
-        kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             RaftStatus status = group.raftStatus(leaderId);
             assertThat(status.peers().values())
                     .allMatch(peer -> peer.matchIndex() == status.lastPosition().index());
@@ -73,7 +74,7 @@ class LeadershipTransferTest {
     private PartitionReply requestTransfer(int broker, OptionalInt target) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         group.replica(broker).tell(new PartitionCommand.TransferLeadership(7, target, probe.getRef()));
-        return probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private static int other(int broker) {

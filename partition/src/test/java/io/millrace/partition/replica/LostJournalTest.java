@@ -5,11 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.runtime.PersistedHardState;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.nio.file.Path;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -29,7 +30,7 @@ class LostJournalTest {
 
     /** Runs one incarnation of a partition that was created on broker 1. */
     private void run(Incarnation incarnation) {
-        ActorTestKit kit = ActorTestKit.create(ReplicaGroup.CONFIG);
+        ActorTestKit kit = ActorTestKit.create(RaftFixtures.CONFIG);
         try (ReplicaGroup group = new ReplicaGroup(kit, directory, 1, PartitionSettings.DEFAULT, 1)) {
             incarnation.run(kit, group);
         } finally {
@@ -41,7 +42,7 @@ class LostJournalTest {
         TestProbe<PartitionControl.Reassigned> reassigned = kit.createTestProbe();
         group.start(broker);
         group.reassign(index, Set.of(broker), reassigned.getRef());
-        assertThat(reassigned.receiveMessage(ReplicaGroup.TIMEOUT).replica().brokerId())
+        assertThat(reassigned.receiveMessage(RaftFixtures.TIMEOUT).replica().brokerId())
                 .isEqualTo(broker);
     }
 
@@ -79,7 +80,7 @@ class LostJournalTest {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a");
             reassign(kit, group, 7, 2);
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
+            kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
             group.addedReplicas = 1;
             reassign(kit, group, 8, 1);
         });
@@ -118,7 +119,7 @@ class LostJournalTest {
             journal.clearAll();
             group.addedReplicas = 1;
             group.start(1);
-            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
+            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(
                             journal.persistedInStorage("raft|" + group.id(1).entityId()))
                     .isNotEmpty()
                     .allSatisfy(state -> assertThat(((PersistedHardState) state).recovering())

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -18,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a topic accepts writes only while enough replicas are in sync. */
 class MinInSyncTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("min-in-sync", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("min-in-sync", RaftFixtures.CONFIG);
 
     @AfterAll
     static void stopSystem() {
@@ -68,7 +69,7 @@ class MinInSyncTest {
     private static void awaitResponse(
             ReplicaGroup group, ActorRef<PartitionCommand> leader, Class<? extends PartitionReply> kind) {
         TestProbe<Void> probe = KIT.createTestProbe();
-        probe.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        probe.awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertThat(group.produce(leader, "meanwhile")).isInstanceOf(kind);
             return null;
         });

@@ -7,12 +7,11 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -23,6 +22,8 @@ import io.millrace.partition.replica.api.PartitionReply.OffsetOutOfRange;
 import io.millrace.partition.replica.api.PartitionReply.Overloaded;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +48,7 @@ class PartitionActorTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("replicas", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("replicas", RaftFixtures.CONFIG);
     }
 
     @AfterAll
@@ -89,7 +90,7 @@ class PartitionActorTest {
                                 term,
                                 PartitionCommand.ProduceInTerm.NO_PREDECESSOR,
                                 new PartitionCommand.Produce(
-                                        term, ReplicaGroup.batch("of " + term), 1, replies.getRef())));
+                                        term, RaftFixtures.batch("of " + term), 1, replies.getRef())));
             }
             replies.expectMessageClass(PartitionReply.NotLeader.class);
             replies.expectMessageClass(PartitionReply.NotLeader.class);
@@ -109,9 +110,9 @@ class PartitionActorTest {
                                 id == 3 ? leader.term() - 1 : leader.term(),
                                 id == 1 ? PartitionCommand.ProduceInTerm.NO_PREDECESSOR : id - 1,
                                 new PartitionCommand.Produce(
-                                        id, ReplicaGroup.batch("write " + id), 1, replies.getRef())));
+                                        id, RaftFixtures.batch("write " + id), 1, replies.getRef())));
             }
-            replies.receiveSeveralMessages(5, ReplicaGroup.TIMEOUT);
+            replies.receiveSeveralMessages(5, RaftFixtures.TIMEOUT);
             assertThat(group.readAll(ref(leader))).containsExactly("write 1", "write 2");
         }
     }
@@ -121,7 +122,7 @@ class PartitionActorTest {
         try (ReplicaGroup group = group(7)) {
             LeaderObserved leader = group.awaitLeader(0);
             TestProbe<PartitionReply> replies = kit.createTestProbe();
-            ref(leader).tell(new PartitionCommand.Coordinate(5, ReplicaGroup.batch("?"), 0, replies.getRef()));
+            ref(leader).tell(new PartitionCommand.Coordinate(5, RaftFixtures.batch("?"), 0, replies.getRef()));
             assertThat(replies.expectMessageClass(PartitionReply.NotLeader.class)
                             .requestId())
                     .isEqualTo(5);
@@ -169,10 +170,10 @@ class PartitionActorTest {
             long before = group.status(leader.replica().brokerId()).lastIndex();
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             for (int i = 0; i < 1_000; i++) {
-                ref(leader).tell(new PartitionCommand.Produce(i, ReplicaGroup.batch("m" + i), 1, probe.getRef()));
+                ref(leader).tell(new PartitionCommand.Produce(i, RaftFixtures.batch("m" + i), 1, probe.getRef()));
             }
             for (int i = 0; i < 1_000; i++) {
-                Produced produced = (Produced) probe.receiveMessage(ReplicaGroup.TIMEOUT);
+                Produced produced = (Produced) probe.receiveMessage(RaftFixtures.TIMEOUT);
                 assertThat(produced.requestId()).isEqualTo(i);
                 assertThat(produced.baseOffset()).isEqualTo(i);
             }
@@ -188,7 +189,7 @@ class PartitionActorTest {
             LeaderObserved leader = group.awaitLeader(0);
             int follower = leader.replica().brokerId() % 3 + 1;
             // The leader may have been elected before this follower learned of it.
-            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
                 NotLeader response = (NotLeader) group.produce(group.replica(follower), "a");
                 assertThat(response.leader()).hasValue(leader.replica().brokerId());
                 return null;
@@ -203,7 +204,7 @@ class PartitionActorTest {
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             leader.tell(new PartitionCommand.Fetch(1, 0, 1_000, 1, 60_000, probe.getRef()));
             group.produce(leader, "a");
-            Fetched woken = (Fetched) probe.receiveMessage(ReplicaGroup.TIMEOUT);
+            Fetched woken = (Fetched) probe.receiveMessage(RaftFixtures.TIMEOUT);
             assertThat(ReplicaGroup.records(woken.batches())).hasSize(1);
 
             Fetched empty = (Fetched) group.fetch(leader, 1, 1_000, 10);
@@ -248,7 +249,7 @@ class PartitionActorTest {
             group.produce(leader, "x".repeat(1_000));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             leader.tell(new PartitionCommand.Fetch(1, 0, 1_500, 1_500, 600_000, probe.getRef()));
-            Fetched first = (Fetched) probe.receiveMessage(ReplicaGroup.TIMEOUT);
+            Fetched first = (Fetched) probe.receiveMessage(RaftFixtures.TIMEOUT);
             assertThat(ReplicaGroup.records(first.batches())).hasSize(1);
         }
     }
@@ -277,9 +278,9 @@ class PartitionActorTest {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             for (int i = 0; i < 50; i++) {
-                leader.tell(new PartitionCommand.Produce(i, ReplicaGroup.batch("x".repeat(500)), 1, probe.getRef()));
+                leader.tell(new PartitionCommand.Produce(i, RaftFixtures.batch("x".repeat(500)), 1, probe.getRef()));
             }
-            List<PartitionReply> responses = new ArrayList<>(probe.receiveSeveralMessages(50, ReplicaGroup.TIMEOUT));
+            List<PartitionReply> responses = new ArrayList<>(probe.receiveSeveralMessages(50, RaftFixtures.TIMEOUT));
             assertThat(responses).hasAtLeastOneElementOfType(Overloaded.class);
             long produced =
                     responses.stream().filter(Produced.class::isInstance).count();
@@ -307,7 +308,7 @@ class PartitionActorTest {
             Path files = directory.resolve("broker-1").resolve(group.id(1).group());
             assertThat(files).isDirectory();
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
+            kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
             assertThat(Files.exists(files)).isFalse();
         }
     }
@@ -323,12 +324,12 @@ class PartitionActorTest {
         Files.writeString(quarantined.resolve("00000000000000000001.log"), "damaged");
         Files.createDirectories(files.resolve("00000000000000000001.log")); // cannot be opened
         try (ReplicaGroup group = group(1)) {
-            group.observer().expectMessageClass(LeaderObserved.class, ReplicaGroup.TIMEOUT);
+            group.observer().expectMessageClass(LeaderObserved.class, RaftFixtures.TIMEOUT);
             assertHasFailed(group, 1, "cannot open the log");
             Files.delete(files.resolve("00000000000000000001.log"));
             Files.writeString(files.resolve("00000000000000000001.log"), "whatever");
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
+            kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
             assertThat(files).doesNotExist();
             assertThat(quarantined).doesNotExist();
         }
@@ -342,13 +343,13 @@ class PartitionActorTest {
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             ref(leader).tell(new PartitionCommand.Fetch(1, 0, 1_000, 1, 60_000, probe.getRef()));
             group.isolate(broker); // the next proposal stays in flight
-            ref(leader).tell(new PartitionCommand.Produce(2, ReplicaGroup.batch("a"), 1, probe.getRef()));
+            ref(leader).tell(new PartitionCommand.Produce(2, RaftFixtures.batch("a"), 1, probe.getRef()));
             group.replica(broker).tell(ReplicaMessage.Delete.INSTANCE);
             assertThat(List.of(
-                            probe.receiveMessage(ReplicaGroup.TIMEOUT).requestId(),
-                            probe.receiveMessage(ReplicaGroup.TIMEOUT).requestId()))
+                            probe.receiveMessage(RaftFixtures.TIMEOUT).requestId(),
+                            probe.receiveMessage(RaftFixtures.TIMEOUT).requestId()))
                     .containsExactlyInAnyOrder(1L, 2L);
-            probe.expectTerminated(group.replica(broker), ReplicaGroup.TIMEOUT);
+            probe.expectTerminated(group.replica(broker), RaftFixtures.TIMEOUT);
         }
     }
 
@@ -360,12 +361,12 @@ class PartitionActorTest {
         Files.createFile(files); // a file where the directory should be
         try (ReplicaGroup group = group(1)) {
             assertThat(group.observer()
-                            .expectMessageClass(LeaderObserved.class, ReplicaGroup.TIMEOUT)
+                            .expectMessageClass(LeaderObserved.class, RaftFixtures.TIMEOUT)
                             .leaderRef())
                     .isEmpty();
             assertHasFailed(group, 1, "cannot open the log");
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
+            kit.createTestProbe().expectTerminated(group.replica(1), RaftFixtures.TIMEOUT);
         }
     }
 
@@ -379,7 +380,7 @@ class PartitionActorTest {
             group.replica(broker)
                     .tell(new ReplicaMessage.PeerMessage(new Message.AppendRejected(
                             new NodeId(broker % 3 + 1), new NodeId(broker), leader.term() + 5, 0, LogPosition.ZERO)));
-            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
                 assertHasFailed(group, broker, "");
                 return null;
             });
@@ -399,7 +400,7 @@ class PartitionActorTest {
             group.replica(1)
                     .tell(new ReplicaMessage.PeerMessage(new Message.VoteRequest(
                             new NodeId(2), new NodeId(1), 100, new LogPosition(100, 99), true)));
-            broker.receiveMessage(ReplicaGroup.TIMEOUT);
+            broker.receiveMessage(RaftFixtures.TIMEOUT);
         }
     }
 

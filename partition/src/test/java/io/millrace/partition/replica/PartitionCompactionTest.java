@@ -6,6 +6,7 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.CompactedLogStore;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
@@ -45,7 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests compaction in running replicas. Each test sends the periodic checks itself, with its own time. */
 @Tag("slow")
 class PartitionCompactionTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("compaction", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("compaction", RaftFixtures.CONFIG);
     private static final CompactionPolicy POLICY = new CompactionPolicy(1_000, 0, Long.MAX_VALUE, 0);
     private static final ReadMode ANY_REPLICA = new ReadMode(true, false);
 
@@ -90,7 +91,7 @@ class PartitionCompactionTest {
 
     /** Repeats the periodic checks on a replica until the assertion holds. */
     private void checkUntil(ReplicaGroup group, int broker, Runnable assertion) {
-        replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        replies.awaitAssert(RaftFixtures.TIMEOUT, () -> {
             group.replica(broker).tell(new PartitionControl.ApplyRetention(now.get()));
             group.replica(broker).tell(new CompactionCheck(scheduler, now.get()));
             assertion.run();
@@ -127,7 +128,7 @@ class PartitionCompactionTest {
         for (long position = from; ; ) {
             group.replica(broker)
                     .tell(new PartitionCommand.Fetch(1, position, 1, 1, 0, ANY_REPLICA, 1 << 20, replies.getRef()));
-            PartitionReply reply = replies.receiveMessage(ReplicaGroup.TIMEOUT);
+            PartitionReply reply = replies.receiveMessage(RaftFixtures.TIMEOUT);
             assertThat(reply).isInstanceOf(Fetched.class);
             Fetched fetched = (Fetched) reply;
             if (position == fetched.highWatermark()) {
@@ -145,14 +146,14 @@ class PartitionCompactionTest {
         group.replica(1)
                 .tell(new PartitionCommand.GetOffsets(
                         1, OptionalLong.of(timestampMillis), ReadMode.LEADER, replies.getRef()));
-        return replies.expectMessageClass(PartitionReply.Offsets.class, ReplicaGroup.TIMEOUT)
+        return replies.expectMessageClass(PartitionReply.Offsets.class, RaftFixtures.TIMEOUT)
                 .atTimestamp()
                 .map(OffsetAndTimestamp::offset);
     }
 
     private void deleteRecords(ActorRef<? super PartitionCommand> leader, long offset) {
         leader.tell(new PartitionCommand.DeleteRecords(1, offset, replies.getRef()));
-        replies.expectMessageClass(PartitionReply.Offsets.class, ReplicaGroup.TIMEOUT);
+        replies.expectMessageClass(PartitionReply.Offsets.class, RaftFixtures.TIMEOUT);
     }
 
     @Test
@@ -171,7 +172,7 @@ class PartitionCompactionTest {
             compact(group, leaderId, "2:b=2", "3:c=1");
 
             group.start(lagging);
-            replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(read(group, lagging, 0))
+            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(read(group, lagging, 0))
                     .containsExactly("2:b=2", "3:c=1"));
         }
     }
@@ -266,7 +267,7 @@ class PartitionCompactionTest {
         try (ReplicaGroup group = group(1)) {
             write(group, group.awaitLeader(0), "a=1 a=2");
             group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
-            replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> {
                 KIT.system()
                         .eventStream()
                         .tell(new EventStream.Publish<>(new FrequentCheck(new CompactionCheck(scheduler, now.get()))));
@@ -300,7 +301,7 @@ class PartitionCompactionTest {
             group.raft(follower).tell(RaftCommand.RollSegment.INSTANCE);
             group.raftStatus(follower);
             write(group, leader, "b=1");
-            replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(read(group, follower, 0))
+            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(read(group, follower, 0))
                     .hasSize(3));
             group.replica(follower).tell(new CompactionCheck(scheduler, now.get()));
             awaitQueuedRounds(group, follower);
@@ -340,8 +341,8 @@ class PartitionCompactionTest {
             bytes[30] ^= 1;
             Files.write(file, bytes);
             group.replica(follower).tell(new PartitionCommand.Fetch(1, 0, 1, 1, 0, ANY_REPLICA, 0, replies.getRef()));
-            replies.expectMessageClass(PartitionReply.ReplicaFailed.class, ReplicaGroup.TIMEOUT);
-            replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(read(group, follower, 0))
+            replies.expectMessageClass(PartitionReply.ReplicaFailed.class, RaftFixtures.TIMEOUT);
+            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(read(group, follower, 0))
                     .containsExactly("1:a=2"));
         }
     }

@@ -6,15 +6,16 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.ReassignmentThrottle;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
@@ -40,7 +41,7 @@ class PartitionReassignmentTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("relocations", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("relocations", RaftFixtures.CONFIG);
     }
 
     @AfterAll
@@ -59,7 +60,7 @@ class PartitionReassignmentTest {
     }
 
     private PartitionControl.Reassigned awaitReassigned() {
-        return reassigned.receiveMessage(ReplicaGroup.TIMEOUT);
+        return reassigned.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private static ActorRef<PartitionCommand> ref(LeaderObserved leader) {
@@ -164,7 +165,7 @@ class PartitionReassignmentTest {
             assertThat(awaitReassigned().index()).isEqualTo(7);
             TestProbe<Object> watcher = kit.createTestProbe();
             group.replica(3).tell(ReplicaMessage.Delete.INSTANCE);
-            watcher.expectTerminated(group.replica(3), ReplicaGroup.TIMEOUT);
+            watcher.expectTerminated(group.replica(3), RaftFixtures.TIMEOUT);
 
             group.start(3);
             group.reassign(8, Set.of(1, 2, 3), reassigned.getRef());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.segment.LogSettings;
@@ -37,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 class PartitionRetentionTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("retention", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("retention", RaftFixtures.CONFIG);
     private static final List<Integer> BROKERS = List.of(1, 2, 3);
     private static final int RECORDS = 60;
     private static final int SEGMENT_BYTES = 1_000;
@@ -86,7 +87,7 @@ class PartitionRetentionTest {
     }
 
     private static void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertion.run();
             return null;
         });

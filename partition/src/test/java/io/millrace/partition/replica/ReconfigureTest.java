@@ -8,7 +8,9 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.TestDisk;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.runtime.LogWriterTest;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -25,7 +27,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests changing a topic's settings while its partitions are in use. */
 class ReconfigureTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("reconfigured", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("reconfigured", RaftFixtures.CONFIG);
     private static final Optional<DedupBounds> NO_DEDUP = Optional.empty();
 
     private static long lastTopicId = 9_000;
@@ -132,7 +134,7 @@ class ReconfigureTest {
 
     private void awaitLogStartAbove(long before) {
         TestProbe<Void> probe = KIT.createTestProbe();
-        probe.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        probe.awaitAssert(RaftFixtures.TIMEOUT, () -> {
             triggerRetention();
             assertThat(group.status(1).logStartOffset()).isGreaterThan(before);
             return null;

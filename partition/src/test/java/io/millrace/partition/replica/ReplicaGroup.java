@@ -1,17 +1,19 @@
 package io.millrace.partition.replica;
 
+import static io.millrace.partition.raft.RaftFixtures.TIMEOUT;
+import static io.millrace.partition.raft.RaftFixtures.batch;
+import static io.millrace.partition.raft.RaftFixtures.batchOf;
+
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
-import akka.persistence.testkit.PersistenceTestKitPlugin;
-import akka.persistence.testkit.PersistenceTestKitSnapshotPlugin;
-import com.typesafe.config.Config;
-import com.typesafe.config.ConfigFactory;
+import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
@@ -20,17 +22,12 @@ import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.ElectionLimiter;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.ReassignmentThrottle;
-import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.raft.transport.PeerTransport;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -38,13 +35,13 @@ import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.replica.remote.TieringPolicy;
-import io.millrace.protocol.Bytes;
+import io.millrace.partition.routing.PeerRouter;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.RecordBatch;
-import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.StoredRecord;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -61,16 +58,8 @@ import java.util.function.IntFunction;
  * that can be partitioned.
  */
 public final class ReplicaGroup implements AutoCloseable {
-    public static final Config CONFIG = ConfigFactory.parseString(
-                    "akka.actor.provider = local\nakka.loglevel = INFO\nakka.stdout-loglevel = OFF")
-            .withFallback(PersistenceTestKitPlugin.config())
-            .withFallback(PersistenceTestKitSnapshotPlugin.config())
-            .withFallback(ConfigFactory.load());
-
     /** Timeouts long enough to keep the leader stable on a busy machine. */
     public static final RaftSettings STABLE_RAFT = new RaftSettings(50, 1_500, 3_000, 5, 1 << 20, 8 << 20, 64);
-
-    public static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private final ActorTestKit kit;
     private final IntFunction<Disk> disks;
@@ -398,28 +387,6 @@ public final class ReplicaGroup implements AutoCloseable {
             batch.records().forEach(records::add);
         }
         return records;
-    }
-
-    public static Payload batch(String... values) {
-        return built(builder(values));
-    }
-
-    /** Builds a batch of an idempotent producer. */
-    public static Payload batchOf(long producerId, int epoch, int baseSequence, String... values) {
-        return built(builder(values).producer(producerId, (short) epoch, baseSequence));
-    }
-
-    private static RecordBatchBuilder builder(String... values) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20);
-        for (String value : values) {
-            builder.tryAppend(1_000, null, Bytes.utf8(value), List.of());
-        }
-        return builder;
-    }
-
-    private static Payload built(RecordBatchBuilder builder) {
-        Bytes bytes = builder.build();
-        return Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
     }
 
     @Override

@@ -6,6 +6,8 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.hosting.Scrubber;
+import io.millrace.partition.raft.RaftFixtures;
+import io.millrace.partition.raft.log.TestDisk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -32,7 +34,7 @@ import org.slf4j.event.Level;
 /** Tests a partition with three replicas whose disks fail, fill up or hang. */
 @Tag("slow")
 class StorageFaultTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("faults", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("faults", RaftFixtures.CONFIG);
     /** Short election timeouts, for the test that waits for a leadership transfer. */
     private static final RaftSettings FAST_RAFT = new RaftSettings(20, 100, 200, 5, 1 << 20, 8 << 20, 64);
 
@@ -81,7 +83,7 @@ class StorageFaultTest {
     }
 
     private void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertion.run();
             return null;
         });

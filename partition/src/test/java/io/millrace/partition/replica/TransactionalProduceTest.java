@@ -9,6 +9,7 @@ import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerDescription;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.storage.Disk;
@@ -33,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how a replica admits the writes and markers of transactions, and that it remembers them. */
 class TransactionalProduceTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("transactional-produce", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("transactional-produce", RaftFixtures.CONFIG);
     private static final int SEGMENT_BYTES = 500;
     private static final short EPOCH = 0;
     private static long lastTopicId = 41_000;
@@ -164,7 +165,7 @@ class TransactionalProduceTest {
     }
 
     private PartitionReply reply() {
-        return replies.receiveMessage(ReplicaGroup.TIMEOUT);
+        return replies.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private static void assertEnded(PartitionReply reply) {
@@ -172,7 +173,7 @@ class TransactionalProduceTest {
     }
 
     private void await(Runnable assertion) {
-        replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        replies.awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertion.run();
             return null;
         });

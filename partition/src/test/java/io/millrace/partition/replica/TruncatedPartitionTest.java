@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.segment.LogSettings;
@@ -35,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests a partition whose log prefix has been truncated. */
 @Tag("slow")
 class TruncatedPartitionTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("trimmed", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("trimmed", RaftFixtures.CONFIG);
     private static final long PRODUCER = 7;
     private static final int BATCHES = 60;
 
@@ -77,14 +78,14 @@ class TruncatedPartitionTest {
                     FileStorage.in(directoryOf(lost).resolve(group.id(lost).group())));
             TestProbe<PartitionReply> deleted = KIT.createTestProbe();
             leader.tell(new PartitionCommand.DeleteRecords(0, BATCHES / 2, deleted.getRef()));
-            deleted.receiveMessage(ReplicaGroup.TIMEOUT);
+            deleted.receiveMessage(RaftFixtures.TIMEOUT);
             for (int broker : List.of(1, 2, 3)) {
                 if (broker != lost) {
                     awaitPrefixTruncated(group, broker);
                 }
             }
             group.start(lost);
-            KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
                 assertThat(group.status(lost).highWatermark()).isEqualTo(BATCHES);
                 assertThat(group.raftStatus(lost).membership().isVoter(new NodeId(lost)))
                         .isTrue();
@@ -93,7 +94,7 @@ class TruncatedPartitionTest {
 
             TestProbe<TransferOutcome> outcome = KIT.createTestProbe();
             group.raft(leaderId).tell(new RaftCommand.TransferLeadership(new NodeId(lost), outcome.getRef()));
-            outcome.expectMessage(ReplicaGroup.TIMEOUT, new TransferOutcome.Transferred());
+            outcome.expectMessage(RaftFixtures.TIMEOUT, new TransferOutcome.Transferred());
             LeaderObserved second = group.awaitLeader(first.term());
             assertThat(second.replica().brokerId()).isEqualTo(lost);
             ActorRef<PartitionCommand> successor = second.leaderRef().orElseThrow();
@@ -124,7 +125,7 @@ class TruncatedPartitionTest {
     }
 
     private static void awaitPrefixTruncated(ReplicaGroup group, int broker) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertThat(group.raftStatus(broker).logStart().index()).isPositive();
             return null;
         });

@@ -1,9 +1,5 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.producer.ProducerBatch;
-import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.producer.SequencePolicy;
-import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.model.Entry;
@@ -146,27 +142,19 @@ final class CompactionChecks {
 
     /** Checks that a snapshot recognizes the retry of each producer's last batch, even if it was removed. */
     void checkDuplicatesAreDetected(NodeId node, Snapshot snapshot) {
-        ProducerState producers = PartitionState.producersIn(snapshot.state());
+        Compaction compaction = world.behavior.compaction().orElseThrow();
         Map<Long, RecordBatch> latest = new HashMap<>();
         batches.stream()
                 .filter(committed -> committed.index() <= snapshot.position().index())
                 .forEach(committed -> latest.put(committed.batch().producerId(), committed.batch()));
         for (RecordBatch batch : latest.values()) {
-            ProducerBatch retry = new ProducerBatch(
-                    batch.producerId(), batch.producerEpoch(), batch.baseSequence(), batch.recordCount());
-            WriteVerdict verdict = producers.propose(
-                    Optional.of(retry),
-                    batch.recordCount(),
-                    List.of(),
-                    snapshot.nextOffset(),
-                    0,
-                    SequencePolicy.STRICT);
+            Optional<String> problem = compaction.problemWithRetry(snapshot, batch);
             world.checks.check(
-                    verdict.equals(new WriteVerdict.AlreadyWritten(batch.baseOffset(), true, List.of())),
+                    problem.isEmpty(),
                     Property.SNAPSHOT_INTEGRITY,
                     "the snapshot of %s gives %s for a retry of %s",
                     node,
-                    verdict,
+                    problem.orElse(""),
                     batch);
         }
     }

@@ -6,7 +6,7 @@ import java.util.Locale;
  * The faults and their consequences, which are counted and reported. Faults that {@link Chaos} injects have a weight in
  * {@link FaultProfile}.
  */
-enum Fault {
+public enum Fault {
     // Network faults that affect a single message.
     LOST,
     DUPLICATED,

@@ -5,18 +5,18 @@ import java.util.EnumMap;
 import java.util.Map;
 
 /** The number of occurrences of each fault. */
-final class FaultCounts {
+public final class FaultCounts {
     private final EnumMap<Fault, Long> counts = new EnumMap<>(Fault.class);
 
     void count(Fault fault) {
         counts.merge(fault, 1L, Long::sum);
     }
 
-    void add(FaultCounts other) {
+    public void add(FaultCounts other) {
         other.counts.forEach((fault, count) -> counts.merge(fault, count, Long::sum));
     }
 
-    Map<Fault, Long> toMap() {
+    public Map<Fault, Long> toMap() {
         return Collections.unmodifiableMap(counts);
     }
 }

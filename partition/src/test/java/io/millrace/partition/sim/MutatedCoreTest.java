@@ -6,7 +6,6 @@ import static org.assertj.core.api.SoftAssertions.assertSoftly;
 import io.millrace.partition.sim.MutatedSources.Patch;
 import java.io.IOException;
 import java.lang.reflect.Method;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,36 +37,7 @@ class MutatedCoreTest {
     private static final String RECOVERY = "io.millrace.partition.raft.log.LogRecovery";
     private static final String SNAPSHOT_BUILDER = "io.millrace.partition.raft.log.SnapshotBuilder";
     private static final String CACHE = "io.millrace.partition.raft.log.cache.CachedLog";
-    private static final String OFFSETS = "io.millrace.partition.replica.offsets.PartitionOffsets";
-
-    /**
-     * A named set of source patches.
-     *
-     * @param likelySeed see {@link ViolationSearch#seeds}
-     */
-    record Mutant(String name, List<Patch> patches, long likelySeed) {
-        Mutant(String name, List<Patch> patches) {
-            this(name, patches, 1);
-        }
-
-        Mutant lastFoundIn(long seed) {
-            return new Mutant(name, patches, seed);
-        }
-
-        /** Creates a mutant of one class from alternating original and replacement texts. */
-        static Mutant of(String name, String className, String... originalsAndReplacements) {
-            List<Patch> patches = new ArrayList<>();
-            for (int i = 0; i < originalsAndReplacements.length; i += 2) {
-                patches.add(new Patch(className, originalsAndReplacements[i], originalsAndReplacements[i + 1]));
-            }
-            return new Mutant(name, patches);
-        }
-
-        @Override
-        public String toString() {
-            return name;
-        }
-    }
+    private static final String OFFSETS = "io.millrace.partition.raft.log.PartitionOffsets";
 
     static final List<Mutant> MUTANTS = List.of(
             Mutant.of(

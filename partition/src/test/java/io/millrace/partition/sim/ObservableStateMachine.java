@@ -12,8 +12,4 @@ public interface ObservableStateMachine extends io.millrace.partition.raft.snaps
 
     /** Notifies the state machine's owner of a Raft event. */
     default void onEvent(RaftEvent event) {}
-
-    static ObservableStateMachine ofPartition() {
-        return new PartitionState();
-    }
 }

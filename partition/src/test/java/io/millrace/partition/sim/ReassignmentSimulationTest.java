@@ -22,7 +22,7 @@ class ReassignmentSimulationTest {
                         Scenario.ofSeed(seed).withReassignments(),
                         ShellBehavior.CORRECT,
                         Set.of(),
-                        ObservableStateMachine::ofPartition),
+                        HashingStateMachine::new),
                 1,
                 EVENTS);
         assertThat(simulation.run(SEEDS, THREADS, () -> false).map(Simulation.Failure::cause))

@@ -14,7 +14,7 @@ import java.util.SplittableRandom;
  * @param behindBytes the amount of unwritten data at which a leader stops accepting proposals
  * @param proposeEveryMicros the mean time between proposals
  */
-record Scenario(
+public record Scenario(
         long seed,
         int size,
         int learners,
@@ -26,11 +26,11 @@ record Scenario(
         long proposeEveryMicros) {
     private static final int[] SIZES = {1, 2, 2, 3, 3, 3, 3, 5, 5, 5};
 
-    static Scenario ofSeed(long seed) {
+    public static Scenario ofSeed(long seed) {
         return ofSeed(seed, SIZES[new SplittableRandom(~seed).nextInt(SIZES.length)]);
     }
 
-    static Scenario ofSeed(long seed, int size) {
+    public static Scenario ofSeed(long seed, int size) {
         SplittableRandom random = new SplittableRandom(seed);
         FaultProfile faults = FaultProfile.PROFILES.get(random.nextInt(FaultProfile.PROFILES.size()));
         long commitNoticeMillis = new long[] {0, 10, 50}[random.nextInt(3)];
@@ -72,7 +72,7 @@ record Scenario(
     }
 
     /** Returns this scenario with {@link FaultProfile#REASSIGNMENTS} and enough spare nodes for reassignments. */
-    Scenario withReassignments() {
+    public Scenario withReassignments() {
         return new Scenario(
                 seed,
                 Math.min(size, 3),

@@ -5,6 +5,10 @@ import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.IncomingCompactedLog;
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.CachedLog;
+import io.millrace.partition.raft.log.cache.ReadAheadCache;
+import io.millrace.partition.raft.log.cache.ValidatedSliceCache;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.message.HardState;
@@ -24,7 +28,6 @@ import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.runtime.SnapshotSender;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotChunk;
-import io.millrace.partition.replica.SimulatedReplicaLog;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,7 +69,7 @@ final class Shell implements SimulatedLogWriter.Listener {
     private final SplittableRandom random;
     private final RaftCore core;
     private final SimulatedLogWriter writer;
-    private final SimulatedReplicaLog log;
+    private final CachedLog log;
     private final SnapshotSender snapshots;
     private final SimulatedPartition partition;
     private final Optional<SimulatedCleaner> cleaner;
@@ -119,12 +122,16 @@ final class Shell implements SimulatedLogWriter.Listener {
         this.random = random;
         this.failureDetector = new FailureDetector(this, world, random.split());
         this.writer = new SimulatedLogWriter(world, random.split(), member.disk, this);
-        this.log = new SimulatedReplicaLog(
+        int cacheBytesMax = world.scenario.cacheBytesMax();
+        this.log = new CachedLog(
                 opened,
                 OffsetReader.recordBatches(),
-                world.scenario.cacheBytesMax(),
+                new CacheBudget(new CacheBudget.Limits(cacheBytesMax, cacheBytesMax)),
                 world.scenario.behindBytes(),
-                this::readFiles);
+                this::readFiles,
+                new ReadAheadCache(2),
+                new ValidatedSliceCache(2),
+                () -> 0);
         this.snapshots = new SnapshotSender(opened, this::readFiles, random::nextLong);
         this.view = new ArrayList<>(member.disk.synced());
         this.partition = new SimulatedPartition(
@@ -511,7 +518,7 @@ final class Shell implements SimulatedLogWriter.Listener {
             return;
         }
         truncatingPrefix = true;
-        log.buildSnapshot(position, Configuration.bootstrap(world.bootstrapMembership()), world.stateMachines.get())
+        log.buildSnapshot(position, Configuration.bootstrap(world.bootstrapMembership()), world.stateMachines.get(), this::readFiles)
                 .whenComplete((snapshot, failure) -> {
                     if (failure != null) {
                         onReadFailure(failure);

@@ -10,6 +10,7 @@ import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.TermHistory;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Random;
 
@@ -17,7 +18,7 @@ import java.util.Random;
  * The behavior of the code around the core, at each point where it could go wrong. The defaults are correct. A planted
  * bug overrides a method to show that the simulator detects it.
  */
-class ShellBehavior {
+public class ShellBehavior {
     static final ShellBehavior CORRECT = new ShellBehavior();
 
     /** Returns whether an output is performed only after its hard state is durable. */
@@ -138,18 +139,22 @@ class ShellBehavior {
         return true;
     }
 
-    /** Returns whether the partition is compacted. Its records then have keys, and each member runs a cleaner. */
-    boolean compacts() {
-        return false;
+    /** Returns the code that compacts the log, if any. The records then have keys, and each member runs a cleaner. */
+    protected Optional<Compaction> compaction() {
+        return Optional.empty();
+    }
+
+    final boolean compacts() {
+        return compaction().isPresent();
     }
 
     /** Returns the index up to which the cleaner reads entries. */
-    long cleanUpTo(long stableIndex, long lastIndex) {
+    protected long cleanUpTo(long stableIndex, long lastIndex) {
         return stableIndex;
     }
 
     /** Returns whether the prefix is truncated without waiting for the compacted log that replaces it. */
-    boolean truncatesBeforeCleaning() {
+    protected boolean truncatesBeforeCleaning() {
         return false;
     }
 

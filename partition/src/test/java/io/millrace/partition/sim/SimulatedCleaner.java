@@ -1,28 +1,24 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.replica.api.CompactionPolicy;
-import io.millrace.partition.replica.compaction.CleaningPlan;
-import io.millrace.partition.replica.compaction.LogCleaner;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.SplittableRandom;
 
 /**
- * The cleaner thread for one run of a member. At random times it runs the production {@link LogCleaner} with a tiny key
+ * The cleaner thread for one run of a member. At random times it runs the production {@link Compaction} with a tiny key
  * table, requests the prefix truncation, and has the log checked.
  */
-final class SimulatedCleaner implements LogCleaner.Control {
+final class SimulatedCleaner {
     private static final int CONCURRENT_EVENTS_MAX = 300;
 
     private final Shell shell;
     private final World world;
     private final SegmentedLog log;
     private final SplittableRandom random;
-    private final CompactionPolicy policy;
+    private final Compaction.Cleaner cleaner;
     private final long intervalMicrosMax;
 
     /** The number of batches after which the current round lets other events run. */
@@ -33,7 +29,7 @@ final class SimulatedCleaner implements LogCleaner.Control {
         this.world = world;
         this.log = log;
         this.random = random;
-        this.policy = new CompactionPolicy(random.nextBoolean() ? 0 : 500, 0, Long.MAX_VALUE, random.nextInt(2) / 2.0);
+        this.cleaner = world.behavior.compaction().orElseThrow().newCleaner(log, random, world.timeline::nowMillis);
         this.intervalMicrosMax = 100_000L << random.nextInt(5);
     }
 
@@ -78,21 +74,20 @@ final class SimulatedCleaner implements LogCleaner.Control {
         long stableIndex = world.behavior.cleanUpTo(shell.stableIndex(), shell.lastIndex());
         long logStartOffset = world.compaction.logStartOffset();
         log.compacted().deleteIfBelow(logStartOffset);
-        Optional<CleaningPlan> plan = CleaningPlan.of(
-                log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis());
+        Optional<Compaction.Round> plan = cleaner.plan(stableIndex, logStartOffset);
         if (plan.isPresent()) {
             batchesUntilYield = random.nextInt(4) == 0 ? 1 + random.nextInt(20) : -1;
             if (world.behavior.truncatesBeforeCleaning()) {
                 shell.truncatePrefix(plan.get().lastIndex());
             }
             int keysMax = random.nextBoolean() ? 1 + random.nextInt(4) : 1_000;
-            if (LogCleaner.clean(log, plan.get(), keysMax, this).isPresent()) {
+            if (plan.get().clean(keysMax, this::onBatch)) {
                 world.counts.count(Fault.LOG_CLEANED);
             }
         }
         if (!shell.hasStopped()) {
             check();
-            CleaningPlan.lastReplacedIndex(log, stableIndex).ifPresent(this::truncateIfApplied);
+            cleaner.lastReplacedIndex(stableIndex).ifPresent(this::truncateIfApplied);
         }
     }
 
@@ -118,8 +113,7 @@ final class SimulatedCleaner implements LogCleaner.Control {
     }
 
     /** Simulates concurrency by running other events, such as a crash or a snapshot, in the middle of a round. */
-    @Override
-    public void onProgress(int bytes) throws IOException {
+    private void onBatch() throws IOException {
         if (--batchesUntilYield == 0 && !world.faults.equals(FaultProfile.NONE)) {
             for (int events = random.nextInt(CONCURRENT_EVENTS_MAX); events > 0; events--) {
                 world.environment.next();
@@ -128,10 +122,5 @@ final class SimulatedCleaner implements LogCleaner.Control {
         if (shell.hasStopped()) {
             throw new IOException("the member has stopped");
         }
-    }
-
-    @Override
-    public long nowMillis() {
-        return world.timeline.nowMillis();
     }
 }

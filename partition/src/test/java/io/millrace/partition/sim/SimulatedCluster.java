@@ -19,7 +19,7 @@ import java.util.function.Supplier;
  * A simulation of one Raft group with injected faults. It runs in one thread on virtual time and is fully determined by
  * its scenario.
  */
-final class SimulatedCluster {
+public final class SimulatedCluster {
     /** The time within which the group must recover after the faults end: ten maximum election timeouts. */
     private static final long RECOVERY_MILLIS = 10_000;
 
@@ -37,7 +37,7 @@ final class SimulatedCluster {
     private final SplittableRandom random;
 
     SimulatedCluster(long seed) {
-        this(Scenario.ofSeed(seed), ShellBehavior.CORRECT, Set.of(), ObservableStateMachine::ofPartition);
+        this(Scenario.ofSeed(seed), ShellBehavior.CORRECT, Set.of(), HashingStateMachine::new);
     }
 
     /**
@@ -46,7 +46,7 @@ final class SimulatedCluster {
      * @param unchecked properties to ignore, in order to test which other checks detect a bug
      * @param stateMachines creates a state machine for each run of each member
      */
-    SimulatedCluster(
+    public SimulatedCluster(
             Scenario scenario,
             ShellBehavior behavior,
             Set<Property> unchecked,
@@ -62,7 +62,7 @@ final class SimulatedCluster {
     }
 
     /** Runs the given number of events. */
-    void run(long events) {
+    public void run(long events) {
         withFailureReport(() -> {
             for (long i = 0; i < events; i++) {
                 world.environment.next();
@@ -76,7 +76,7 @@ final class SimulatedCluster {
      * acknowledged. Finally, the group quiesces and must survive the loss of its leader. Half of the seeds first
      * require progress from a majority alone.
      */
-    void heal() {
+    public void heal() {
         withFailureReport(() -> {
             clients.stop();
             chaos.stop();
@@ -293,7 +293,7 @@ final class SimulatedCluster {
         world.environment.withFailureReport(scenario, action);
     }
 
-    long traceHash() {
+    public long traceHash() {
         return world.trace.hash();
     }
 
@@ -318,7 +318,7 @@ final class SimulatedCluster {
         return world.quiesceCount;
     }
 
-    FaultCounts faults() {
+    public FaultCounts faults() {
         return world.counts;
     }
 }

@@ -1,5 +1,8 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.log.LogSlice;
+import io.millrace.partition.raft.log.PartitionOffsets;
+import io.millrace.partition.raft.log.cache.CachedLog;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Entry;
@@ -8,9 +11,6 @@ import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.partition.replica.SimulatedReplicaLog;
-import io.millrace.partition.replica.api.LogSlice;
-import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.protocol.record.RecordBatches;
 import java.util.ArrayDeque;
 import java.util.Iterator;
@@ -65,7 +65,7 @@ final class SimulatedPartition {
     private final Shell shell;
     private final World world;
     private final SplittableRandom random;
-    private final SimulatedReplicaLog log;
+    private final CachedLog log;
     private PartitionOffsets offsets;
     private final ObservableStateMachine stateMachine;
     private final OffsetReader offsetReader = OffsetReader.recordBatches();
@@ -106,7 +106,7 @@ final class SimulatedPartition {
             Shell shell,
             World world,
             SplittableRandom random,
-            SimulatedReplicaLog log,
+            CachedLog log,
             long lastIndex,
             long nextOffset,
             Optional<Snapshot> start,
@@ -370,7 +370,7 @@ final class SimulatedPartition {
                 long from = Math.max(scanOffset, log.startOffset());
                 whenRead(log.readFromOffset(from, offsets.commitIndex(), READ_BYTES_MAX), entries -> {
                     completeFetch(from, entries);
-                    scanOffset = SimulatedReplicaLog.slice(entries, from, READ_BYTES_MAX)
+                    scanOffset = LogSlice.from(entries, from, READ_BYTES_MAX)
                             .nextOffset();
                     scanning = false;
                 });
@@ -422,7 +422,7 @@ final class SimulatedPartition {
 
     private void completeFetch(long offset, List<Entry> entries) {
         entries.forEach(entry -> world.checks.read(shell.id(), entry));
-        LogSlice slice = SimulatedReplicaLog.slice(entries, offset, READ_BYTES_MAX);
+        LogSlice slice = LogSlice.from(entries, offset, READ_BYTES_MAX);
         if (serving) {
             world.checks.check(
                     !slice.isEmpty(),

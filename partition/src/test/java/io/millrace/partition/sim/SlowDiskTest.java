@@ -30,7 +30,7 @@ class SlowDiskTest {
                     NEVER_MICROS),
             ShellBehavior.CORRECT,
             Set.of(),
-            ObservableStateMachine::ofPartition);
+            HashingStateMachine::new);
 
     private void slowDown(NodeId member) {
         cluster.shell(member).setDiskLatencyMicrosMax(SLOW_MICROS);

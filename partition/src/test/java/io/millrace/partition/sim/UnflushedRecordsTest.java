@@ -52,7 +52,7 @@ class UnflushedRecordsTest {
                 scenario.onBrokers(POWER, scenario.proposeEveryMicros()),
                 unflushed,
                 Set.of(),
-                ObservableStateMachine::ofPartition);
+                HashingStateMachine::new);
     }
 
     @Test

@@ -28,7 +28,7 @@ public final class ViolationSearch {
      * Returns the seeds from 1 to {@code count}, starting with the one that last exposed a rare bug. This only saves
      * time. If that seed no longer exposes the bug after a change to the simulator, all others are tried.
      */
-    static long[] seeds(long likelySeed, long count) {
+    public static long[] seeds(long likelySeed, long count) {
         return LongStream.concat(LongStream.of(likelySeed), LongStream.rangeClosed(1, count))
                 .filter(seed -> seed <= count)
                 .distinct()
@@ -38,7 +38,7 @@ public final class ViolationSearch {
     static @Nullable Property violatedProperty(ShellBehavior behavior, Set<Property> unchecked, long seed, long steps) {
         try {
             SimulatedCluster cluster = new SimulatedCluster(
-                    Scenario.ofSeed(seed), behavior, unchecked, ObservableStateMachine::ofPartition);
+                    Scenario.ofSeed(seed), behavior, unchecked, HashingStateMachine::new);
             cluster.run(steps);
             cluster.heal();
             return null;

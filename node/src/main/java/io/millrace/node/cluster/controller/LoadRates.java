@@ -4,7 +4,7 @@ import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.LoadMeter;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

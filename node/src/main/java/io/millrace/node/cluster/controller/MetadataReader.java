@@ -9,7 +9,7 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.message.ReadOutcome;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;

@@ -10,7 +10,7 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.Random;

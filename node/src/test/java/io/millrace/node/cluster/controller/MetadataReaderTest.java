@@ -11,7 +11,7 @@ import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.raft.message.ReadOutcome;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;

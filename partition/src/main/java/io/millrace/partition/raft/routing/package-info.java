@@ -1,7 +1,6 @@
 /**
- * Addressing of replicas. A {@code ReplicaId} names one member of one Raft group, and a {@code PeerRouter} delivers a
- * {@code ReplicaMessage} to it by that id, starting the replica if necessary. The implementation is in
- * {@code hosting}.
+ * Addressing of members. A {@code MemberId} names one member of one Raft group, and a {@code MemberRouter} delivers
+ * messages to it. The owner of the group implements both. Between brokers, a {@code GroupKey} stands for the group.
  */
 @NullMarked
 package io.millrace.partition.raft.routing;

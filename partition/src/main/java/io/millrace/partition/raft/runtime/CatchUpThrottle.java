@@ -19,7 +19,7 @@ final class CatchUpThrottle {
      */
     private record DelayedSend(RaftCommand command, long aheadBytes, long refundedBytes) {}
 
-    private final ReplicaContext context;
+    private final RaftContext context;
     private final TimerScheduler<RaftCommand> timers;
     private final ActorRef<RaftCommand> self;
     private final Predicate<NodeId> isCatchingUp;
@@ -34,7 +34,7 @@ final class CatchUpThrottle {
      *     member has caught up
      */
     CatchUpThrottle(
-            ReplicaContext context,
+            RaftContext context,
             TimerScheduler<RaftCommand> timers,
             ActorRef<RaftCommand> self,
             Predicate<NodeId> isCatchingUp) {

@@ -7,7 +7,7 @@ import java.util.Set;
  * A limit on the number of Raft groups that campaign concurrently on one broker. Other groups wait in FIFO order.
  * Groups whose last election failed wait behind them, because they may lack a quorum. Thread-safe.
  *
- * <p>An election costs every member one journal write and one log write. When a broker with thousands of partitions
+ * <p>An election costs every member one journal write and one log write. When a broker with thousands of groups
  * dies, or when that many are created, they all campaign at once. Without a limit, the writes queue up until candidates
  * time out before any vote arrives. Their retries lengthen the queue, and the elections never finish.
  */

@@ -58,7 +58,7 @@ final class InSyncSet {
 
     /** Returns the brokers in the set, the leader first, if they have changed. */
     Optional<List<Integer>> update(List<Voter> voters, long commitIndex, boolean quiesced, long nowMillis) {
-        // The replicas of a new partition lack nothing.
+        // The members of a new group lack nothing.
         boolean isNew = members.isEmpty() && termStartIndex == 1;
         List<Integer> inSync = new ArrayList<>(List.of(leader));
         Map<Integer, Follower> current = new HashMap<>();

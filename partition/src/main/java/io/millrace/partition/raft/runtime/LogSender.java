@@ -47,7 +47,7 @@ final class LogSender {
     private final ActorContext<RaftCommand> actor;
     private final TimerScheduler<RaftCommand> timers;
     private final RaftGroup group;
-    private final ReplicaContext context;
+    private final RaftContext context;
     private final RaftCore core;
     private final CachedLog log;
     private final SnapshotSender snapshots;
@@ -58,7 +58,7 @@ final class LogSender {
             ActorContext<RaftCommand> actor,
             TimerScheduler<RaftCommand> timers,
             RaftGroup group,
-            ReplicaContext context,
+            RaftContext context,
             RaftCore core,
             CachedLog log,
             SnapshotSender snapshots,

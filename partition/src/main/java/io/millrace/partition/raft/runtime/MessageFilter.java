@@ -21,14 +21,14 @@ final class MessageFilter {
     private static final long REAL_CONFLICT_MILLIS = 3_000;
 
     private final RaftGroup group;
-    private final ReplicaContext context;
+    private final RaftContext context;
     private final RaftCore core;
 
     private long conflictCommitIndex = -1;
     private long conflictSinceMillis;
     private int conflicts;
 
-    MessageFilter(RaftGroup group, ReplicaContext context, RaftCore core) {
+    MessageFilter(RaftGroup group, RaftContext context, RaftCore core) {
         this.group = group;
         this.context = context;
         this.core = core;

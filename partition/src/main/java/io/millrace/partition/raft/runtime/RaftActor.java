@@ -68,7 +68,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     private final ActorContext<RaftCommand> actor;
     private final TimerScheduler<RaftCommand> timers;
     private final RaftGroup group;
-    private final ReplicaContext context;
+    private final RaftContext context;
     private final ActorRef<RaftEvent> owner;
     private final ActorRef<LogWriter.Command> writer;
 
@@ -82,7 +82,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
      *
      * @param owner receives the events that its state machine needs; see {@link RaftEvent}
      */
-    public static Behavior<RaftCommand> create(RaftGroup group, ReplicaContext context, ActorRef<RaftEvent> owner) {
+    public static Behavior<RaftCommand> create(RaftGroup group, RaftContext context, ActorRef<RaftEvent> owner) {
         return Behaviors.setup(
                 actor -> Behaviors.withTimers(timers -> new RaftActor(actor, timers, group, context, owner)));
     }
@@ -91,7 +91,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             ActorContext<RaftCommand> actor,
             TimerScheduler<RaftCommand> timers,
             RaftGroup group,
-            ReplicaContext context,
+            RaftContext context,
             ActorRef<RaftEvent> owner) {
         super(PersistenceId.ofUniqueId(
                 "raft|" + group.id().group() + "@" + group.id().brokerId())); // part of a file name
@@ -107,7 +107,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                         actor.messageAdapter(LogWriter.Event.class, FromLog::new),
                         context.metrics()::fsynced),
                 "log",
-                ReplicaContext.logDispatcher(group.id()));
+                RaftContext.logDispatcher(group.id()));
         actor.watchWith(writer, WriterStopped.INSTANCE);
     }
 
@@ -292,11 +292,11 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
 
     /**
      * Pre-vote requests are stashed during startup. Otherwise the candidate would retry only after an election timeout,
-     * which would dominate the time until a new partition is usable.
+     * which would dominate the time until a new group is usable.
      */
     private static boolean isFromCandidate(RaftCommand command) {
         return command instanceof RaftCommand.Deliver deliver
-                && deliver.message().message() instanceof PreVoteRequest;
+                && deliver.message() instanceof PreVoteRequest;
     }
 
     private Effect<PersistedHardState, PersistedHardState> onOpened(PersistedHardState state, LogWriter.Opened opened) {
@@ -373,7 +373,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 },
                 actor.getSystem()
                         .dispatchers()
-                        .lookup(DispatcherSelector.fromConfig(ReplicaContext.SNAPSHOT_DISPATCHER)));
+                        .lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER)));
         actor.pipeToSelf(last, (found, failure) -> new ConfigurationRead(replacement, opened, found, failure));
     }
 

@@ -2,10 +2,10 @@ package io.millrace.partition.raft.runtime;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.protocol.FlushPolicy;
 import java.util.Set;
 
@@ -26,8 +26,8 @@ public sealed interface RaftCommand {
         }
     }
 
-    /** A message from another member that arrived through cluster sharding. */
-    record Deliver(ReplicaMessage.PeerMessage message) implements RaftCommand {}
+    /** A message from another member that arrived through the owner, because this member was not running yet. */
+    record Deliver(Message message) implements RaftCommand {}
 
     /** Sets the desired voters and learners. See {@link io.millrace.partition.raft.message.Input.TargetMembers}. */
     record SetMembers(Set<NodeId> voters, Set<NodeId> learners) implements RaftCommand {

@@ -4,7 +4,7 @@ import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.MemberId;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import java.io.IOException;
 import java.util.function.Supplier;
@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * @param stateMachines creates empty state machines for building snapshots
  */
 public record RaftGroup(
-        ReplicaId id,
+        MemberId id,
         Membership bootstrapMembership,
         boolean hasOriginalDisk,
         int otherMembers,
@@ -37,7 +37,7 @@ public record RaftGroup(
 
     /** Describes a group whose owner keeps no files of its own. */
     public RaftGroup(
-            ReplicaId id,
+            MemberId id,
             Membership bootstrapMembership,
             boolean hasOriginalDisk,
             int otherMembers,

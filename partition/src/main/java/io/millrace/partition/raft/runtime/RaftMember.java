@@ -21,7 +21,6 @@ import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.transport.FrameReceiver;
 import io.millrace.partition.raft.transport.InboundFrame;
@@ -56,7 +55,7 @@ final class RaftMember {
     private final TimerScheduler<RaftCommand> timers;
     private final EffectFactories<PersistedHardState, PersistedHardState> effects;
     private final RaftGroup group;
-    private final ReplicaContext context;
+    private final RaftContext context;
     private final ActorRef<RaftEvent> owner;
     private final ActorRef<LogWriter.Command> writer;
     private final RaftCore core;
@@ -98,7 +97,7 @@ final class RaftMember {
     private boolean quiesced;
     /** The previous value of the recovering flag, used to log its change once. */
     private boolean wasRecovering;
-    /** Whether the partition is being reassigned away from this broker. */
+    /** Whether the group is being moved away from this broker. */
     private boolean isLeaving;
 
     private long scheduledMillis = Long.MAX_VALUE;
@@ -109,7 +108,7 @@ final class RaftMember {
             TimerScheduler<RaftCommand> timers,
             EffectFactories<PersistedHardState, PersistedHardState> effects,
             RaftGroup group,
-            ReplicaContext context,
+            RaftContext context,
             ActorRef<RaftEvent> owner,
             ActorRef<LogWriter.Command> writer,
             PersistedHardState state,
@@ -127,7 +126,7 @@ final class RaftMember {
                 group.offsets(),
                 context.caches(),
                 context.raft().inflightBytesMax(), // the local disk may lag as far as a follower may
-                actor.getSystem().dispatchers().lookup(ReplicaContext.logDispatcher(group.id())),
+                actor.getSystem().dispatchers().lookup(RaftContext.logDispatcher(group.id())),
                 context.openLogs().readAheadCache(),
                 context.openLogs().slices(),
                 context.monotonicMillis());
@@ -164,7 +163,7 @@ final class RaftMember {
                 context.raft().electionTimeoutMillisMax());
         this.snapshots = new SnapshotSender(
                 opened,
-                actor.getSystem().dispatchers().lookup(ReplicaContext.logDispatcher(group.id())),
+                actor.getSystem().dispatchers().lookup(RaftContext.logDispatcher(group.id())),
                 () -> ThreadLocalRandom.current().nextLong());
         this.sender = new LogSender(actor, timers, group, context, core, log, snapshots, this::send);
         context.openLogs()
@@ -303,8 +302,7 @@ final class RaftMember {
         return filter.decode(frame).map(this::onMessage).orElseGet(this::none);
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onPeerMessage(PeerMessage received) {
-        Message message = received.message();
+    private Effect<PersistedHardState, PersistedHardState> onPeerMessage(Message message) {
         return filter.isValid(message) ? onMessage(message) : none();
     }
 
@@ -431,7 +429,7 @@ final class RaftMember {
                         group.stateMachines().get(),
                         actor.getSystem()
                                 .dispatchers()
-                                .lookup(DispatcherSelector.fromConfig(ReplicaContext.SNAPSHOT_DISPATCHER))),
+                                .lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER))),
                 SnapshotBuilt::new);
     }
 
@@ -599,7 +597,7 @@ final class RaftMember {
     }
 
     private void send(Message message) {
-        context.peers().send(group.id().on(message.to().value()), new PeerMessage(message));
+        context.peers().sendRaftMessage(group.id().on(message.to().value()), message);
     }
 
     private void updateCachedLog(Output out) {
@@ -637,7 +635,7 @@ final class RaftMember {
         out.roleChange().ifPresent(change -> {
             OptionalInt leader =
                     change.leader().map(NodeId::value).map(OptionalInt::of).orElse(OptionalInt.empty());
-            // Log at INFO only once a leader is known. When a broker dies, each of its partitions goes through several
+            // Log at INFO only once a leader is known. When a broker dies, each of its groups goes through several
             // intermediate states.
             actor.getLog()
                     .atLevel(leader.isPresent() ? Level.INFO : Level.DEBUG)

@@ -10,7 +10,7 @@
  * </pre>
  *
  * <p>The owner gives the entries their meaning: it is either a partition replica or a replica of the cluster metadata.
- * {@code RaftGroup} describes one group, and {@code ReplicaContext} holds what all members on a broker share. Start
+ * {@code RaftGroup} describes one group, and {@code RaftContext} holds what all members on a broker share. Start
  * reading at {@code RaftCommand} and {@code RaftEvent}, then {@code RaftMember}.
  */
 @NullMarked

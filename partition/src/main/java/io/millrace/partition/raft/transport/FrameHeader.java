@@ -1,6 +1,6 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,7 +11,7 @@ import java.util.List;
  * @param from the broker that created the frame
  * @param relays the number of brokers that have relayed it
  */
-record FrameHeader(int from, int to, int relays, PartitionKey group) {
+record FrameHeader(int from, int to, int relays, GroupKey group) {
     static final int BYTES = 21;
 
     /** Returns this header followed by the message. */
@@ -21,8 +21,8 @@ record FrameHeader(int from, int to, int relays, PartitionKey group) {
                 .putInt(from)
                 .putInt(to)
                 .put((byte) relays)
-                .putLong(group.topicId())
-                .putInt(group.partition())
+                .putLong(group.id())
+                .putInt(group.index())
                 .flip());
         parts.addAll(message);
         return parts;
@@ -32,12 +32,12 @@ record FrameHeader(int from, int to, int relays, PartitionKey group) {
     static FrameHeader read(ByteBuffer frame) {
         if (frame.remaining() < BYTES) {
             throw new IllegalArgumentException(
-                    "Frame of " + frame.remaining() + " bytes is too short to name a partition");
+                    "Frame of " + frame.remaining() + " bytes is too short to name a group");
         }
         return new FrameHeader(
                 frame.getInt(),
                 frame.getInt(),
                 Byte.toUnsignedInt(frame.get()),
-                new PartitionKey(frame.getLong(), frame.getInt()));
+                new GroupKey(frame.getLong(), frame.getInt()));
     }
 }

@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.transport;
 
 import io.millrace.partition.net.FrameRejectedException;
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
@@ -175,7 +175,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
             FrameHeader header, ByteBuffer bytes, ReceiverRegistry.Registration member, InboundConnection connection)
             implements InboundFrame {
         @Override
-        public PartitionKey group() {
+        public GroupKey group() {
             return header.group();
         }
 

@@ -1,12 +1,12 @@
 package io.millrace.partition.raft.transport;
 
 import io.millrace.partition.raft.message.Message;
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
 import java.nio.ByteBuffer;
 
 /** A frame from another broker. It counts as queued for its receiver until it is released. Thread-safe. */
 public interface InboundFrame {
-    PartitionKey group();
+    GroupKey group();
 
     /** Returns the id of the broker that created the frame. */
     int brokerId();

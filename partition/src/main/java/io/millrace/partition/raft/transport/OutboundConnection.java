@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.transport;
 
 import io.millrace.partition.net.EventLoops;
+import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.ReservedAddresses;
-import io.millrace.protocol.PartitionKey;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -67,12 +67,12 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the bytes that wait in this group's lane. Thread-safe. */
-    long queuedBytes(PartitionKey group) {
+    long queuedBytes(GroupKey group) {
         return queue.bytes(group);
     }
 
     /** Queues a frame in this group's lane. The heap buffers are read later. Thread-safe. */
-    void send(PartitionKey group, List<ByteBuffer> frame) {
+    void send(GroupKey group, List<ByteBuffer> frame) {
         queue.add(group, frame);
         scheduleWrite();
     }

@@ -5,7 +5,7 @@ import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelConfig;
@@ -256,12 +256,12 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     @Override
-    public void register(PartitionKey group, FrameReceiver member) {
+    public void register(GroupKey group, FrameReceiver member) {
         receivers.register(group, member);
     }
 
     @Override
-    public void unregister(PartitionKey group, FrameReceiver member) {
+    public void unregister(GroupKey group, FrameReceiver member) {
         receivers.unregister(group, member);
     }
 
@@ -271,7 +271,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
      * @param message heap buffers, which are read later and must not be modified
      * @return false if the message was dropped, because the broker is not alive or the queue is full
      */
-    public boolean send(int brokerId, PartitionKey group, List<ByteBuffer> message) {
+    public boolean send(int brokerId, GroupKey group, List<ByteBuffer> message) {
         return send(routes().get(brokerId), new FrameHeader(self().brokerId(), brokerId, 0, group), message);
     }
 
@@ -292,7 +292,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     /** Returns the bytes that wait in a group's lane on the route to a broker. */
-    long queuedBytes(int brokerId, PartitionKey group) {
+    long queuedBytes(int brokerId, GroupKey group) {
         OutboundConnection connection = connectionOf(routes().get(brokerId));
         return connection == null ? 0 : connection.queuedBytes(group);
     }

@@ -1,6 +1,7 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
+
 
 /** The part of {@link PeerConnections} that Raft group members use. Thread-safe. */
 public interface PeerTransport {
@@ -14,17 +15,17 @@ public interface PeerTransport {
         }
 
         @Override
-        public void register(PartitionKey group, FrameReceiver member) {}
+        public void register(GroupKey group, FrameReceiver member) {}
 
         @Override
-        public void unregister(PartitionKey group, FrameReceiver member) {}
+        public void unregister(GroupKey group, FrameReceiver member) {}
     };
 
     /** Returns the record of invalid input. */
     PeerRejections rejections();
 
     /** Routes a group's frames to its local member, replacing any earlier registration. */
-    void register(PartitionKey group, FrameReceiver member);
+    void register(GroupKey group, FrameReceiver member);
 
-    void unregister(PartitionKey group, FrameReceiver member);
+    void unregister(GroupKey group, FrameReceiver member);
 }

@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.transport;
 
+import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.ReservedAddresses;
-import io.millrace.protocol.PartitionKey;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,7 +23,7 @@ final class ReceiverRegistry {
     private static final int RESERVE_BYTES = 8 * 1024;
 
     private final long bytesMax;
-    private final Map<PartitionKey, Registration> registrations = new ConcurrentHashMap<>();
+    private final Map<GroupKey, Registration> registrations = new ConcurrentHashMap<>();
     private final AtomicLong totalBytes = new AtomicLong();
 
     /** @param bytesMax the limit for all members; it can be exceeded by one frame, the reserves and actor messages */
@@ -31,7 +31,7 @@ final class ReceiverRegistry {
         this.bytesMax = bytesMax;
     }
 
-    void register(PartitionKey group, FrameReceiver receiver) {
+    void register(GroupKey group, FrameReceiver receiver) {
         Registration replaced =
                 registrations.put(group, new Registration(receiver, group.equals(ReservedAddresses.ACTORS)));
         if (replaced != null) {
@@ -39,16 +39,16 @@ final class ReceiverRegistry {
         }
     }
 
-    void unregister(PartitionKey group, FrameReceiver receiver) {
+    void unregister(GroupKey group, FrameReceiver receiver) {
         Registration current = registrations.get(group);
         if (current != null && current.receiver.equals(receiver) && registrations.remove(group, current)) {
             current.close();
         }
     }
 
-    @Nullable Registration find(PartitionKey group) {
+    @Nullable Registration find(GroupKey group) {
         Registration member = registrations.get(group);
-        return member != null || group.topicId() < 0 ? member : registrations.get(ReservedAddresses.NOT_RUNNING);
+        return member != null || group.id() < 0 ? member : registrations.get(ReservedAddresses.NOT_RUNNING);
     }
 
     void notifyReachability(int brokerId, boolean reachable) {

@@ -1,6 +1,6 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -27,8 +27,8 @@ final class SendQueue {
 
     private final Lane metadata = new Lane();
     private final Lane actors = new Lane();
-    private final Lane partitions = new Lane();
-    private final List<Lane> lanes = List.of(metadata, actors, partitions);
+    private final Lane data = new Lane();
+    private final List<Lane> lanes = List.of(metadata, actors, data);
 
     /** Incremented after a frame is queued, so the lanes always hold at least this many bytes. */
     private final AtomicLong totalBytes = new AtomicLong();
@@ -43,19 +43,19 @@ final class SendQueue {
     }
 
     /** Returns the bytes in the lane of this group. */
-    long bytes(PartitionKey group) {
+    long bytes(GroupKey group) {
         return laneOf(group).bytes.get();
     }
 
-    private Lane laneOf(PartitionKey group) {
-        if (group.topicId() > 0) {
-            return partitions;
+    private Lane laneOf(GroupKey group) {
+        if (group.id() > 0) {
+            return data;
         }
-        return group.topicId() == 0 ? metadata : actors;
+        return group.id() == 0 ? metadata : actors;
     }
 
     /** @param message heap buffers that are read later */
-    void add(PartitionKey group, List<ByteBuffer> message) {
+    void add(GroupKey group, List<ByteBuffer> message) {
         ByteBuffer[] parts = new ByteBuffer[1 + message.size()];
         int bytes = 0;
         for (int i = 0; i < message.size(); i++) {

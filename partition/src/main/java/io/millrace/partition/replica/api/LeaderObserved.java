@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.api;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;

@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.api;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.util.Set;
 
 /** Messages with which a broker controls its own partition replicas. They never cross the network. */

@@ -4,6 +4,7 @@ import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.serialization.JacksonSerializable;

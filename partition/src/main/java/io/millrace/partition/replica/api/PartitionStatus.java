@@ -2,10 +2,10 @@ package io.millrace.partition.replica.api;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.log.PartitionOffsets;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.replica.offsets.PartitionOffsets;
+import io.millrace.partition.routing.ReplicaId;
 import java.util.List;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package io.millrace.partition.replica.compaction;
 
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.ReplicaMessage;
 
 /**
  * The periodic event that makes each replica of a broker queue a cleaning round if one is due.

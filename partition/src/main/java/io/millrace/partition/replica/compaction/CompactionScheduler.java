@@ -3,7 +3,7 @@ package io.millrace.partition.replica.compaction;
 import io.millrace.partition.pacing.TokenBucket;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaId;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;

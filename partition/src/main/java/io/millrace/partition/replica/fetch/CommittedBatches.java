@@ -2,9 +2,9 @@ package io.millrace.partition.replica.fetch;
 
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.producer.TransactionIndex;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.AbortedTransaction;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;

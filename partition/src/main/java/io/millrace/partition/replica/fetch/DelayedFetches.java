@@ -2,9 +2,9 @@ package io.millrace.partition.replica.fetch;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.PartitionCommand.Fetch;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;

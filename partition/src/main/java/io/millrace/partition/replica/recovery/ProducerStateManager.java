@@ -13,12 +13,12 @@ import io.millrace.partition.raft.log.LogCorruption;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftContext;
 import io.millrace.partition.raft.runtime.RaftEvent;
-import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.replica.PartitionActor;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
@@ -304,7 +304,7 @@ public final class ProducerStateManager {
                     task.run();
                     return Behaviors.stopped();
                 }),
-                DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
+                DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER));
     }
 
     /** Scales the interval with the size of the state, so that snapshots stay a small share of all writes. */

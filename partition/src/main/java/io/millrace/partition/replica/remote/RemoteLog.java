@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.remote;
 
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.protocol.record.RecordBatch;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.millrace.partition.replica.remote;
 
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.routing.ReplicaMessage;
 import java.time.Duration;
 
 /**

@@ -3,6 +3,7 @@ package io.millrace.partition.raft.runtime;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.log.CompactedLogStore;
 import io.millrace.partition.raft.log.CompactedLogWriter;
@@ -20,7 +21,6 @@ import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotChunk;
-import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
@@ -59,7 +59,7 @@ class CompactedLogTransferTest {
             try (CompactedLogStore.PendingFile file = log.compacted().createPending()) {
                 CompactedLogWriter writer = new CompactedLogWriter(file, 0);
                 for (int offset = 0; offset < RECORDS; offset++) {
-                    byte[] batch = ReplicaGroup.batch(value).toByteArray();
+                    byte[] batch = RaftFixtures.batch(value).toByteArray();
                     RecordBatches.assignOffsets(batch, 0, batch.length, offset, 1);
                     writer.append(RecordBatch.at(Bytes.wrap(batch), 0), CompactedLog.NO_TOMBSTONES);
                 }

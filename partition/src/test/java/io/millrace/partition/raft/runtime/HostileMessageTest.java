@@ -8,8 +8,7 @@ import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.metrics.LedPartitions;
-import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
@@ -27,19 +26,17 @@ import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.routing.MemberId;
+import io.millrace.partition.raft.routing.MemberRouter;
+import io.millrace.partition.raft.routing.TestMemberId;
 import io.millrace.partition.raft.snapshot.CompactedLogId;
 import io.millrace.partition.raft.snapshot.SnapshotId;
 import io.millrace.partition.raft.transport.FrameReceiver;
 import io.millrace.partition.raft.transport.InboundFrame;
 import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.partition.raft.transport.PeerTransport;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.sim.HashingStateMachine;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -57,8 +54,8 @@ class HostileMessageTest {
     private static final NodeId SELF = new NodeId(1);
     private static final NodeId PEER = new NodeId(2);
     private static final ActorTestKit KIT =
-            ActorTestKit.create("hostile", ManualTime.config().withFallback(ReplicaGroup.CONFIG));
-    private static final AtomicLong LAST_TOPIC_ID = new AtomicLong();
+            ActorTestKit.create("hostile", ManualTime.config().withFallback(RaftFixtures.CONFIG));
+    private static final AtomicLong LAST_GROUP_ID = new AtomicLong();
 
     private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
     private final AtomicLong nowMillis = new AtomicLong(1_800_000_000_000L);
@@ -66,10 +63,9 @@ class HostileMessageTest {
     private final ActorRef<RaftCommand> member;
 
     HostileMessageTest(@TempDir Path directory) {
-        ReplicaContext context = new ReplicaContext(
+        RaftContext context = new TestRaftContext(
                 Disk.in(directory, () -> DiskSpace.NORMAL),
                 new OpenLogs(),
-                new LedPartitions(),
                 RaftSettings.DEFAULT,
                 LogSettings.DEFAULT,
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
@@ -77,13 +73,12 @@ class HostileMessageTest {
                 network,
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
-                ReplicaMetrics.NONE,
                 nowMillis::get,
                 nowMillis::get);
-        ReplicaId id = new ReplicaId("orders", LAST_TOPIC_ID.incrementAndGet(), 0, SELF.value());
+        MemberId id = new TestMemberId(LAST_GROUP_ID.incrementAndGet(), SELF.value());
         Membership membership = Membership.ofVoters(new TreeSet<>(Set.of(SELF, PEER, new NodeId(3))));
         member = KIT.spawn(RaftActor.create(
-                new RaftGroup(id, membership, true, 2, OffsetReader.recordBatches(), PartitionStateMachine::new),
+                new RaftGroup(id, membership, true, 2, OffsetReader.recordBatches(), HashingStateMachine::new),
                 context,
                 owner.getRef()));
         await(RaftEvent.Started.class);
@@ -96,7 +91,7 @@ class HostileMessageTest {
 
     @AfterEach
     void stop() {
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
     }
 
     @Test
@@ -210,7 +205,7 @@ class HostileMessageTest {
     /** Delivers a frame on the connection of broker 2, and returns why it was rejected, or an empty string. */
     private String rejectionOf(ByteBuffer bytes) {
         Frame frame = new Frame(
-                new PartitionKey(1, 0), PEER.value(), bytes, new CompletableFuture<>(), new CompletableFuture<>());
+                new GroupKey(1, 0), PEER.value(), bytes, new CompletableFuture<>(), new CompletableFuture<>());
         network.receiver.join().onFrame(frame);
         status();
         assertThat(frame.released()).isDone();
@@ -219,18 +214,18 @@ class HostileMessageTest {
 
     /** Delivers a message as sharding would. */
     private void deliver(Message message) {
-        member.tell(new RaftCommand.Deliver(new PeerMessage(message)));
+        member.tell(new RaftCommand.Deliver(message));
     }
 
     private RaftStatus status() {
         TestProbe<RaftStatus> probe = KIT.createTestProbe();
         member.tell(new RaftCommand.GetStatus(probe.getRef()));
-        return probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private <E extends RaftEvent> E await(Class<E> type) {
         return type.cast(owner.fishForMessage(
-                        ReplicaGroup.TIMEOUT,
+                        RaftFixtures.TIMEOUT,
                         event -> type.isInstance(event)
                                 ? FishingOutcomes.complete()
                                 : FishingOutcomes.continueAndIgnore())
@@ -238,7 +233,7 @@ class HostileMessageTest {
     }
 
     private record Frame(
-            PartitionKey group,
+            GroupKey group,
             int brokerId,
             ByteBuffer bytes,
             CompletableFuture<Boolean> released,
@@ -256,7 +251,7 @@ class HostileMessageTest {
     }
 
     /** A network that discards everything that the member sends. */
-    private static final class Network implements PeerTransport, PeerRouter {
+    private static final class Network implements PeerTransport, MemberRouter {
         final PeerRejections rejections = new PeerRejections();
         final CompletableFuture<FrameReceiver> receiver = new CompletableFuture<>();
 
@@ -266,17 +261,15 @@ class HostileMessageTest {
         }
 
         @Override
-        public void register(PartitionKey group, FrameReceiver member) {
+        public void register(GroupKey group, FrameReceiver member) {
             receiver.complete(member);
         }
 
         @Override
-        public void unregister(PartitionKey group, FrameReceiver member) {}
+        public void unregister(GroupKey group, FrameReceiver member) {}
 
         @Override
-        public boolean send(ReplicaId to, ReplicaMessage message) {
-            return true;
-        }
+        public void sendRaftMessage(MemberId to, Message message) {}
 
         @Override
         public boolean isReachable(int brokerId) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
@@ -17,7 +18,6 @@ import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.protocol.FlushPolicy;
 import java.io.IOException;
 import java.util.List;
@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.EnumSource.Mode;
 
 /** Tests when writes are fsynced and when they are reported as durable. */
 public class LogWriterTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("writers", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("writers", RaftFixtures.CONFIG);
     private static final long HOUR_MILLIS = 3_600_000;
 
     private final SimulatedStorage storage = new SimulatedStorage();

@@ -7,8 +7,7 @@ import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.metrics.LedPartitions;
-import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
@@ -24,16 +23,14 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.routing.MemberId;
+import io.millrace.partition.raft.routing.MemberRouter;
+import io.millrace.partition.raft.routing.TestMemberId;
 import io.millrace.partition.raft.transport.FrameReceiver;
 import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.partition.raft.transport.PeerTransport;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.sim.HashingStateMachine;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -56,13 +53,13 @@ class QuiescedMemberTest {
     private static final Duration AN_HOUR = Duration.ofHours(1);
 
     private static final ActorTestKit KIT =
-            ActorTestKit.create("sleepers", ManualTime.config().withFallback(ReplicaGroup.CONFIG));
+            ActorTestKit.create("sleepers", ManualTime.config().withFallback(RaftFixtures.CONFIG));
     private static final ManualTime TIME = ManualTime.get(KIT.system());
-    private static long lastTopicId;
+    private static long lastGroupId;
 
-    private final ReplicaId id = new ReplicaId("orders", ++lastTopicId, 0, SELF.value());
+    private final MemberId id = new TestMemberId(++lastGroupId, SELF.value());
     private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
-    private final TestProbe<ReplicaMessage> others = KIT.createTestProbe();
+    private final TestProbe<Message> others = KIT.createTestProbe();
     private final AtomicLong nowMillis = new AtomicLong();
     private final AtomicInteger clockReads = new AtomicInteger();
     private final CompletableFuture<FrameReceiver> receiver = new CompletableFuture<>();
@@ -71,10 +68,9 @@ class QuiescedMemberTest {
     private final ActorRef<RaftCommand> member;
 
     QuiescedMemberTest(@TempDir Path directory) {
-        ReplicaContext context = new ReplicaContext(
+        RaftContext context = new TestRaftContext(
                 Disk.in(directory, () -> DiskSpace.NORMAL),
                 new OpenLogs(),
-                new LedPartitions(),
                 RaftSettings.DEFAULT.withQuiesceAfterMillis(200).withLeaderSilenceTimeoutMillis(60_000),
                 LogSettings.DEFAULT,
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
@@ -82,7 +78,6 @@ class QuiescedMemberTest {
                 new CapturingTransport(),
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
-                ReplicaMetrics.NONE,
                 () -> {
                     clockReads.incrementAndGet();
                     return nowMillis.get();
@@ -90,11 +85,11 @@ class QuiescedMemberTest {
                 () -> 0);
         Membership membership = Membership.ofVoters(new TreeSet<>(Set.of(SELF, SECOND, THIRD)));
         member = KIT.spawn(RaftActor.create(
-                new RaftGroup(id, membership, true, 2, OffsetReader.withoutOffsets(), PartitionStateMachine::new),
+                new RaftGroup(id, membership, true, 2, OffsetReader.withoutOffsets(), HashingStateMachine::new),
                 context,
                 owner.getRef()));
         owner.fishForMessage(
-                ReplicaGroup.TIMEOUT,
+                RaftFixtures.TIMEOUT,
                 event -> event instanceof RaftEvent.Started
                         ? FishingOutcomes.complete()
                         : FishingOutcomes.continueAndIgnore());
@@ -107,7 +102,7 @@ class QuiescedMemberTest {
 
     @AfterEach
     void stop() {
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
     }
 
     @Test
@@ -173,7 +168,7 @@ class QuiescedMemberTest {
     @Test
     void stoppingLeaderWakesItsFollowers() {
         leadUntilQuiesced();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         assertThat(await(Message.Resigned.class).to()).isEqualTo(SECOND);
         assertThat(await(Message.Resigned.class).to()).isEqualTo(THIRD);
         assertThat(unregistered.join()).isSameAs(receiver.join());
@@ -207,7 +202,7 @@ class QuiescedMemberTest {
     }
 
     private void deliver(Message message) {
-        member.tell(new RaftCommand.Deliver(new PeerMessage(message)));
+        member.tell(new RaftCommand.Deliver(message));
     }
 
     /** Advances the clock and waits until the member has handled all expired timers. */
@@ -220,16 +215,16 @@ class QuiescedMemberTest {
     private void status() {
         TestProbe<RaftStatus> probe = KIT.createTestProbe();
         member.tell(new RaftCommand.GetStatus(probe.getRef()));
-        probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private <M extends Message> M await(Class<M> type) {
-        List<ReplicaMessage> seen = others.fishForMessage(
-                ReplicaGroup.TIMEOUT,
-                sent -> type.isInstance(((PeerMessage) sent).message())
+        List<Message> seen = others.fishForMessage(
+                RaftFixtures.TIMEOUT,
+                sent -> type.isInstance(sent)
                         ? FishingOutcomes.complete()
                         : FishingOutcomes.continueAndIgnore());
-        return type.cast(((PeerMessage) seen.get(0)).message());
+        return type.cast(seen.get(0));
     }
 
     private final class CapturingTransport implements PeerTransport {
@@ -239,21 +234,20 @@ class QuiescedMemberTest {
         }
 
         @Override
-        public void register(PartitionKey group, FrameReceiver member) {
+        public void register(GroupKey group, FrameReceiver member) {
             receiver.complete(member);
         }
 
         @Override
-        public void unregister(PartitionKey group, FrameReceiver member) {
+        public void unregister(GroupKey group, FrameReceiver member) {
             unregistered.complete(member);
         }
     }
 
-    private final class ProbeRouter implements PeerRouter {
+    private final class ProbeRouter implements MemberRouter {
         @Override
-        public boolean send(ReplicaId to, ReplicaMessage message) {
+        public void sendRaftMessage(MemberId to, Message message) {
             others.getRef().tell(message);
-            return true;
         }
 
         @Override

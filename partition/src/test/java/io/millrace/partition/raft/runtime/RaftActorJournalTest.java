@@ -9,6 +9,7 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.persistence.testkit.javadsl.EventSourcedBehaviorTestKit;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.storage.Disk;
@@ -22,9 +23,8 @@ import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
-import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.raft.routing.MemberId;
+import io.millrace.partition.raft.routing.TestMemberId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,12 +42,12 @@ import org.junit.jupiter.api.io.TempDir;
  * follow any event, and the log is written after the journal.
  */
 class RaftActorJournalTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("journals", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("journals", RaftFixtures.CONFIG);
 
-    private final ReplicaId id = new ReplicaId("orders", 1, 0, SELF.value());
+    private final MemberId id = new TestMemberId(1, SELF.value());
     private final String journalId = "raft|" + id.entityId();
     private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
-    private final TestProbe<PeerMessage> peer = KIT.createTestProbe();
+    private final TestProbe<Message> peer = KIT.createTestProbe();
 
     /** The durable state after a step. The journal may already contain events of the next step. */
     private record CrashPoint(int events, Path directory, LogPosition last) {}
@@ -158,12 +158,12 @@ class RaftActorJournalTest {
     }
 
     private RaftCommand deliver(Message message) {
-        return new RaftCommand.Deliver(new PeerMessage(message));
+        return new RaftCommand.Deliver(message);
     }
 
     /** Returns the next response, which the member sends only once its content is durable. */
     private Message nextResponse() {
-        return peer.receiveMessage(ReplicaGroup.TIMEOUT).message();
+        return peer.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private RaftStatus status(EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member) {
@@ -172,7 +172,7 @@ class RaftActorJournalTest {
 
     private void awaitStart() {
         owner.fishForMessage(
-                ReplicaGroup.TIMEOUT,
+                RaftFixtures.TIMEOUT,
                 event -> event instanceof RaftEvent.Started
                         ? FishingOutcomes.complete()
                         : FishingOutcomes.continueAndIgnore());
@@ -217,17 +217,17 @@ class RaftActorJournalTest {
         }
 
         @Override
-        public Storage storageOf(ReplicaId replica) throws IOException {
+        public Storage storageOf(MemberId replica) throws IOException {
             return current().storageOf(replica);
         }
 
         @Override
-        public void quarantine(ReplicaId replica) throws IOException {
+        public void quarantine(MemberId replica) throws IOException {
             current().quarantine(replica);
         }
 
         @Override
-        public void delete(ReplicaId replica) throws IOException {
+        public void delete(MemberId replica) throws IOException {
             current().delete(replica);
         }
 

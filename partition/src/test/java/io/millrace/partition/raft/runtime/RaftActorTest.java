@@ -9,9 +9,9 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import akka.persistence.testkit.javadsl.SnapshotTestKit;
-import io.millrace.partition.metrics.LedPartitions;
-import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.log.TestDisk;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
@@ -30,14 +30,11 @@ import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.routing.MemberId;
+import io.millrace.partition.raft.routing.MemberRouter;
+import io.millrace.partition.raft.routing.TestMemberId;
 import io.millrace.partition.raft.transport.PeerTransport;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.replica.TestDisk;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.sim.HashingStateMachine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,18 +59,18 @@ class RaftActorTest {
     static final NodeId SECOND = new NodeId(2);
     static final NodeId THIRD = new NodeId(3);
 
-    private static final ActorTestKit KIT = ActorTestKit.create("members", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("members", RaftFixtures.CONFIG);
     private static final PersistenceTestKit JOURNAL = PersistenceTestKit.create(KIT.system());
-    private static long lastTopicId;
+    private static long lastGroupId;
 
     private final Path directory;
     private Disk disk;
-    private final ReplicaId id = new ReplicaId("orders", ++lastTopicId, 0, SELF.value());
+    private final MemberId id = new TestMemberId(++lastGroupId, SELF.value());
     private final String journalId = "raft|" + id.entityId();
     private final OpenLogs openLogs = new OpenLogs();
     private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
     private final ElectionLimiter electionLimiter = new ElectionLimiter(1);
-    private final TestProbe<PeerMessage> peer = KIT.createTestProbe();
+    private final TestProbe<Message> peer = KIT.createTestProbe();
     private ActorRef<RaftCommand> member;
 
     RaftActorTest(@TempDir Path directory) {
@@ -89,7 +86,7 @@ class RaftActorTest {
 
     @AfterEach
     void stop() {
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
     }
 
     private ActorRef<RaftCommand> start() {
@@ -103,23 +100,22 @@ class RaftActorTest {
 
     /** Returns a bootstrap member of a group with the second and third nodes. */
     static Behavior<RaftCommand> member(
-            ReplicaId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> owner, ActorRef<PeerMessage> peers) {
+            MemberId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> owner, ActorRef<Message> peers) {
         return member(id, disk, openLogs, new ElectionLimiter(), Set.of(SELF, SECOND, THIRD), 2, owner, peers);
     }
 
     private static Behavior<RaftCommand> member(
-            ReplicaId id,
+            MemberId id,
             Disk disk,
             OpenLogs openLogs,
             ElectionLimiter electionLimiter,
             Set<NodeId> bootstrapMembers,
             int others,
             ActorRef<RaftEvent> owner,
-            ActorRef<PeerMessage> peers) {
-        ReplicaContext context = new ReplicaContext(
+            ActorRef<Message> peers) {
+        RaftContext context = new TestRaftContext(
                 disk,
                 openLogs,
-                new LedPartitions(),
                 NO_TIMEOUTS,
                 LogSettings.DEFAULT,
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
@@ -127,18 +123,17 @@ class RaftActorTest {
                 PeerTransport.NONE,
                 electionLimiter,
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
-                ReplicaMetrics.NONE,
                 () -> 0,
                 () -> 0);
         Membership membership = Membership.ofVoters(new TreeSet<>(bootstrapMembers));
         return RaftActor.create(
-                new RaftGroup(id, membership, true, others, OffsetReader.withoutOffsets(), PartitionStateMachine::new),
+                new RaftGroup(id, membership, true, others, OffsetReader.withoutOffsets(), HashingStateMachine::new),
                 context,
                 owner);
     }
 
     private void restart() {
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         member = start();
         awaitStart();
     }
@@ -149,13 +144,13 @@ class RaftActorTest {
 
     private <E extends RaftEvent> E await(Class<E> type) {
         List<RaftEvent> seen = owner.fishForMessage(
-                ReplicaGroup.TIMEOUT,
+                RaftFixtures.TIMEOUT,
                 event -> type.isInstance(event) ? FishingOutcomes.complete() : FishingOutcomes.continueAndIgnore());
         return type.cast(seen.get(0));
     }
 
     private void deliver(Message message) {
-        member.tell(new RaftCommand.Deliver(new PeerMessage(message)));
+        member.tell(new RaftCommand.Deliver(message));
     }
 
     private void requestVote(NodeId candidate, long term) {
@@ -163,20 +158,20 @@ class RaftActorTest {
     }
 
     private Message nextResponse() {
-        return peer.receiveMessage(ReplicaGroup.TIMEOUT).message();
+        return peer.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private RaftStatus status() {
         TestProbe<RaftStatus> probe = KIT.createTestProbe();
         member.tell(new RaftCommand.GetStatus(probe.getRef()));
-        return probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     @Test
     void stoppingUnregistersTheLog() {
         awaitStart();
         assertThat(openLogs.after("")).isPresent();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         assertThat(openLogs.after("")).isEmpty();
     }
 
@@ -195,7 +190,7 @@ class RaftActorTest {
         assertThat(status().role()).isEqualTo(Role.FOLLOWER);
 
         others.release();
-        owner.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        owner.awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertThat(status().role()).isEqualTo(Role.PRE_CANDIDATE);
             return null;
         });
@@ -205,22 +200,22 @@ class RaftActorTest {
                         .acquire(false))
                 .isFalse();
         deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
-        next.expectMessage(ReplicaGroup.TIMEOUT, "granted");
+        next.expectMessage(RaftFixtures.TIMEOUT, "granted");
     }
 
     @Test
     void lostLogIsFatalForASoleReplicaButRebuiltIfOthersExist() throws IOException {
         awaitStart();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         member = start(Set.of(SELF), 0);
         member.tell(RaftCommand.Campaign.INSTANCE);
         await(RaftEvent.Committed.class);
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         deleteLog();
 
         member = start(Set.of(SELF), 0);
         assertThat(await(RaftEvent.Failed.class).problem()).contains("no other replica");
-        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
 
         member = start(Set.of(SELF), 2);
         awaitStart();
@@ -240,8 +235,8 @@ class RaftActorTest {
                         .newTicket(() -> next.getRef().tell("granted"))
                         .acquire(false))
                 .isFalse();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
-        next.expectMessage(ReplicaGroup.TIMEOUT, "granted");
+        KIT.stop(member, RaftFixtures.TIMEOUT);
+        next.expectMessage(RaftFixtures.TIMEOUT, "granted");
     }
 
     @Test
@@ -271,7 +266,7 @@ class RaftActorTest {
             requestVote(SECOND, term);
             nextResponse();
         }
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(
                         JOURNAL.persistedInStorage(journalId).size())
                 .isLessThan((int) terms));
         SnapshotTestKit.create(KIT.system()).failNextRead(journalId);
@@ -284,7 +279,7 @@ class RaftActorTest {
         awaitStart();
         JOURNAL.failNextPersisted(journalId);
         requestVote(SECOND, 5);
-        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
         peer.expectNoMessage(Duration.ZERO);
 
         restart();
@@ -297,7 +292,7 @@ class RaftActorTest {
         awaitStart();
         JOURNAL.failNextPersisted(journalId);
         deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
-        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
         peer.expectNoMessage(Duration.ZERO);
     }
 
@@ -306,26 +301,26 @@ class RaftActorTest {
         awaitStart();
         requestVote(SECOND, 5);
         nextResponse();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
 
         JOURNAL.failNextRead(journalId);
         member = start();
         RaftEvent.Failed failed = await(RaftEvent.Failed.class);
         assertThat(failed.problem()).contains("cannot read term and vote");
-        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
     }
 
     @Test
     void logThatCannotBeOpenedStopsTheMemberWithAReason() throws IOException {
         awaitStart();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         deleteLog();
         Files.createFile(directory.resolve(id.group()));
 
         member = start();
         RaftEvent.Failed failed = await(RaftEvent.Failed.class);
         assertThat(failed.problem()).contains("cannot open the log");
-        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
     }
 
     private void deleteLog() throws IOException {
@@ -348,7 +343,7 @@ class RaftActorTest {
         awaitStart();
         requestVote(SECOND, 5);
         nextResponse();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         deleteLog();
 
         member = start();
@@ -366,7 +361,7 @@ class RaftActorTest {
         awaitStart();
         append(SECOND, 3, LogPosition.ZERO, entry(1, 3));
         assertThat(accepted()).isEqualTo(1);
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         JOURNAL.clearByPersistenceId(journalId);
 
         member = start();
@@ -395,7 +390,7 @@ class RaftActorTest {
 
         member = start(Set.of(SELF, SECOND, THIRD), 1);
         await(RaftEvent.Failed.class);
-        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
         assertThat(directory.resolve(id.group() + Disk.QUARANTINE_SUFFIX)).doesNotExist();
 
         member = start(Set.of(SELF), 2);
@@ -409,7 +404,7 @@ class RaftActorTest {
         assertThat(accepted()).isEqualTo(2);
         append(SECOND, 3, new LogPosition(2, 3), entry(3, 3));
         assertThat(accepted()).isEqualTo(3);
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         Path group = directory.resolve(id.group());
         try (var files = Files.list(group)) {
             for (Path file : files.toList()) {
@@ -471,22 +466,22 @@ class RaftActorTest {
     @Test
     void memberDeletedWhileOpeningItsLogDoesNotStart() {
         awaitStart();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         member = start();
         member.tell(RaftCommand.Delete.INSTANCE);
-        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
         assertThat(directory.resolve(id.group())).doesNotExist();
     }
 
     private void startOn(Disk another) {
         awaitStart();
-        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        KIT.stop(member, RaftFixtures.TIMEOUT);
         disk = another;
         member = start();
     }
 
     private static void awaitBlockedOn(TestDisk disk) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertThat(disk.blockedOperations()).isPositive();
             return null;
         });
@@ -559,7 +554,7 @@ class RaftActorTest {
         List<Object> journal = JOURNAL.persistedInStorage(journalId);
         assertThat(journal).hasSizeGreaterThanOrEqualTo(3);
         for (int length = 0; length <= journal.size(); length++) {
-            KIT.stop(member, ReplicaGroup.TIMEOUT);
+            KIT.stop(member, RaftFixtures.TIMEOUT);
             JOURNAL.clearByPersistenceId(journalId);
             JOURNAL.persistForRecovery(journalId, journal.subList(0, length));
             member = start();
@@ -572,11 +567,10 @@ class RaftActorTest {
     }
 
     /** A router that sends the messages for all other members to one probe. */
-    private record ProbeRouter(ActorRef<PeerMessage> probe) implements PeerRouter {
+    private record ProbeRouter(ActorRef<Message> probe) implements MemberRouter {
         @Override
-        public boolean send(ReplicaId to, ReplicaMessage message) {
-            probe.tell((PeerMessage) message);
-            return true;
+        public void sendRaftMessage(MemberId to, Message message) {
+            probe.tell(message);
         }
 
         @Override

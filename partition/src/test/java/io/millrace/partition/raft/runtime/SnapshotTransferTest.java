@@ -6,8 +6,7 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.metrics.LedPartitions;
-import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
@@ -16,19 +15,18 @@ import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.routing.MemberId;
+import io.millrace.partition.raft.routing.MemberRouter;
+import io.millrace.partition.raft.routing.TestMemberId;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import io.millrace.partition.raft.transport.PeerTransport;
-import io.millrace.partition.replica.ReplicaGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests snapshot transfer between three Raft actors with real files. */
 class SnapshotTransferTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create(RaftFixtures.CONFIG);
     private static final Membership VOTERS = Membership.ofVoters(Set.of(new NodeId(1), new NodeId(2), new NodeId(3)));
     private static final int ENTRIES = 100;
     /** A small message size, so that a snapshot needs several chunks. */
@@ -90,7 +88,7 @@ class SnapshotTransferTest {
         kill(lost);
         start(lost);
 
-        RaftEvent.Started again = (RaftEvent.Started) ownerOf(lost).receiveMessage(ReplicaGroup.TIMEOUT);
+        RaftEvent.Started again = (RaftEvent.Started) ownerOf(lost).receiveMessage(RaftFixtures.TIMEOUT);
         assertThat(again.start()).contains(installed);
     }
 
@@ -102,10 +100,9 @@ class SnapshotTransferTest {
     private void start(int member) {
         TestProbe<RaftEvent> owner = KIT.createTestProbe();
         owners.put(member, owner);
-        ReplicaContext context = new ReplicaContext(
+        RaftContext context = new TestRaftContext(
                 Disk.in(directoryOf(member), () -> DiskSpace.NORMAL),
                 new OpenLogs(),
-                new LedPartitions(),
                 SMALL_CHUNKS,
                 LogSettings.DEFAULT.withSegmentBytes(1_000),
                 new CacheBudget(new CacheBudget.Limits(1 << 10, 1 << 10)),
@@ -113,7 +110,6 @@ class SnapshotTransferTest {
                 PeerTransport.NONE,
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
-                ReplicaMetrics.NONE,
                 () -> System.nanoTime() / 1_000_000,
                 () -> 0);
         members.put(
@@ -132,8 +128,8 @@ class SnapshotTransferTest {
         return Objects.requireNonNull(owners.get(member));
     }
 
-    private static ReplicaId idOf(int member) {
-        return new ReplicaId("snapshots", 1, 0, member);
+    private static MemberId idOf(int member) {
+        return new TestMemberId(1, member);
     }
 
     private Path directoryOf(int member) {
@@ -141,7 +137,7 @@ class SnapshotTransferTest {
     }
 
     private void kill(int member) {
-        KIT.stop(Objects.requireNonNull(members.remove(member)), ReplicaGroup.TIMEOUT);
+        KIT.stop(Objects.requireNonNull(members.remove(member)), RaftFixtures.TIMEOUT);
     }
 
     private void deleteLogOf(int member) throws IOException {
@@ -153,7 +149,7 @@ class SnapshotTransferTest {
     }
 
     private int awaitLeader() {
-        return KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        return KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             for (int member : members.keySet()) {
                 if (statusOf(member).role() == Role.LEADER) {
                     return member;
@@ -173,11 +169,11 @@ class SnapshotTransferTest {
     private RaftStatus statusOf(int member) {
         TestProbe<RaftStatus> probe = KIT.createTestProbe();
         member(member).tell(new RaftCommand.GetStatus(probe.getRef()));
-        return probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private RaftStatus awaitStatus(int member, Predicate<RaftStatus> condition) {
-        return KIT.<RaftStatus>createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        return KIT.<RaftStatus>createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             RaftStatus status = statusOf(member);
             assertThat(condition.test(status)).as("%s", status).isTrue();
             return status;
@@ -186,7 +182,7 @@ class SnapshotTransferTest {
 
     private Snapshot awaitSnapshot(int member) {
         Snapshot[] found = new Snapshot[1];
-        ownerOf(member).fishForMessage(ReplicaGroup.TIMEOUT, event -> {
+        ownerOf(member).fishForMessage(RaftFixtures.TIMEOUT, event -> {
             if (event instanceof RaftEvent.SnapshotInstalled installed) {
                 found[0] = installed.snapshot();
                 return FishingOutcomes.complete();
@@ -196,15 +192,13 @@ class SnapshotTransferTest {
         return found[0];
     }
 
-    private final class Network implements PeerRouter {
+    private final class Network implements MemberRouter {
         @Override
-        public boolean send(ReplicaId to, ReplicaMessage message) {
+        public void sendRaftMessage(MemberId to, Message message) {
             ActorRef<RaftCommand> member = members.get(to.brokerId());
-            if (member == null) {
-                return false;
+            if (member != null) {
+                member.tell(new RaftCommand.Deliver(message));
             }
-            member.tell(new RaftCommand.Deliver((PeerMessage) message));
-            return true;
         }
 
         @Override

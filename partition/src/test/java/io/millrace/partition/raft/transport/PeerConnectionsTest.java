@@ -10,8 +10,8 @@ import static io.millrace.partition.raft.transport.PeerFixtures.write;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.ReservedAddresses;
-import io.millrace.protocol.PartitionKey;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -112,7 +112,7 @@ class PeerConnectionsTest {
     private static void awaitHandled(Socket socket, TestPeer to) throws IOException, InterruptedException {
         BlockingQueue<InboundFrame> markers = new LinkedBlockingQueue<>();
         to.connections.register(ReservedAddresses.NOT_RUNNING, markers::add);
-        write(socket, new FrameHeader(1, 2, 0, new PartitionKey(99, 0)), 0);
+        write(socket, new FrameHeader(1, 2, 0, new GroupKey(99, 0)), 0);
         markers.take().release();
     }
 
@@ -329,7 +329,7 @@ class PeerConnectionsTest {
         byte[] large = new byte[150 * (int) timeout.toMillis()]; // takes at least 1.5 timeouts
         await(() -> !sender.send(2, large));
         assertThat(sender.connections.framesDropped()).isOne();
-        assertThat(sender.connections.send(2, new PartitionKey(0, 0), List.of()))
+        assertThat(sender.connections.send(2, new GroupKey(0, 0), List.of()))
                 .as("the metadata group has its own limit")
                 .isTrue();
 

@@ -2,7 +2,7 @@ package io.millrace.partition.raft.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -14,7 +14,7 @@ import java.util.function.BooleanSupplier;
 
 /** Helpers for tests of the peer protocol, including its frames on a plain socket. */
 final class PeerFixtures {
-    static final PartitionKey GROUP = new PartitionKey(17, 3);
+    static final GroupKey GROUP = new GroupKey(17, 3);
     static final String CLUSTER = "a cluster";
 
     private PeerFixtures() {}

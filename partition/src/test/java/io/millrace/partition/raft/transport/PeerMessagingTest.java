@@ -12,15 +12,16 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
-import io.millrace.partition.raft.routing.ReplicaId;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.routing.ReservedAddresses;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -32,6 +33,16 @@ import org.junit.jupiter.api.Timeout;
 /** Tests actor messages between two actor systems over real loopback sockets. */
 @Timeout(120)
 class PeerMessagingTest {
+    private static final Config CONFIG = ConfigFactory.parseMap(
+                    Map.of("akka.serialization.millrace-cbor.classes.test", List.of(PeerMessagingTest.class.getName())))
+            .withFallback(RaftFixtures.CONFIG);
+
+    @SerialName("test.request")
+    record Request(int id, ActorRef<Reply> replyTo) implements JacksonSerializable {}
+
+    @SerialName("test.reply")
+    record Reply(int id) implements JacksonSerializable {}
+
     private static final class Broker {
         final TestPeer peer;
         final ActorSystem<Void> system;
@@ -45,7 +56,7 @@ class PeerMessagingTest {
                     Behaviors.empty(),
                     "millrace",
                     ActorSystemSetup.create(
-                            BootstrapSetup.create(ReplicaGroup.CONFIG), PeerMessaging.setup(peer.connections)));
+                            BootstrapSetup.create(CONFIG), PeerMessaging.setup(peer.connections)));
             messaging = PeerMessaging.of(system);
             messaging.register("inbox", Object.class, inbox::add);
             messaging.onPossibleLoss(losses::add);
@@ -78,41 +89,40 @@ class PeerMessagingTest {
     void stop() throws IOException {
         for (Broker broker : List.of(one, two)) {
             broker.peer.close();
-            ActorTestKit.shutdown(broker.system, ReplicaGroup.TIMEOUT);
+            ActorTestKit.shutdown(broker.system, RaftFixtures.TIMEOUT);
         }
     }
 
-    private ActorRef<PartitionReply> nextReplyTo() throws InterruptedException {
-        return ((PartitionCommand.GetStatus) two.inbox.take()).replyTo();
+    private ActorRef<Reply> nextReplyTo() throws InterruptedException {
+        return ((Request) two.inbox.take()).replyTo();
     }
 
     @Test
     void deserializedReferenceReachesItsActorAndKeepsItsIdentity() throws Exception {
-        TestProbe<PartitionReply> probe = TestProbe.create(one.system);
-        var request = new PartitionCommand.GetStatus(1, probe.getRef());
+        TestProbe<Reply> probe = TestProbe.create(one.system);
+        var request = new Request(1, probe.getRef());
         inboxOfTwo.tell(request);
         inboxOfTwo.tell(request);
-        inboxOfTwo.tell(new PartitionCommand.GetStatus(
-                1, TestProbe.<PartitionReply>create(one.system).getRef()));
-        ActorRef<PartitionReply> remote = nextReplyTo();
+        inboxOfTwo.tell(new Request(
+                1, TestProbe.<Reply>create(one.system).getRef()));
+        ActorRef<Reply> remote = nextReplyTo();
         assertThat(nextReplyTo()).isEqualTo(remote).hasSameHashCodeAs(remote);
         assertThat(nextReplyTo()).isNotEqualTo(remote);
 
-        var reply = new PartitionReply.Status(
-                1, PartitionStatus.notRunning(new ReplicaId("a", 2, 3, 4), "FAILED", "disk", 5));
-        remote.tell(reply); // serialized by Jackson
-        probe.expectMessage(ReplicaGroup.TIMEOUT, reply);
-        two.messaging.refTo(one.peer.id(), "inbox").tell(new PartitionCommand.GetStatus(1, remote));
+        var reply = new Reply(1);
+        remote.tell(reply);
+        probe.expectMessage(RaftFixtures.TIMEOUT, reply);
+        two.messaging.refTo(one.peer.id(), "inbox").tell(new Request(1, remote));
         assertThat(one.inbox.take()).as("the reference is local again").isEqualTo(request);
         assertThat(two.losses).isEmpty();
     }
 
     @Test
     void askCompletesWithTheResponse() throws Exception {
-        CompletionStage<PartitionReply> response = one.messaging.ask(
-                inboxOfTwo, replyTo -> new PartitionCommand.GetStatus(1, replyTo), ReplicaGroup.TIMEOUT);
-        nextReplyTo().tell(new PartitionReply.DiskFull(1));
-        assertThat(response.toCompletableFuture().get()).isEqualTo(new PartitionReply.DiskFull(1));
+        CompletionStage<Reply> response = one.messaging.ask(
+                inboxOfTwo, replyTo -> new Request(1, replyTo), RaftFixtures.TIMEOUT);
+        nextReplyTo().tell(new Reply(1));
+        assertThat(response.toCompletableFuture().get()).isEqualTo(new Reply(1));
     }
 
     @Test

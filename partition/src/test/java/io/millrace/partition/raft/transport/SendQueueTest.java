@@ -2,8 +2,8 @@ package io.millrace.partition.raft.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.ReservedAddresses;
-import io.millrace.protocol.PartitionKey;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
@@ -14,8 +14,8 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class SendQueueTest {
-    private static final List<PartitionKey> LANES =
-            List.of(new PartitionKey(0, 0), ReservedAddresses.ACTORS, PeerFixtures.GROUP);
+    private static final List<GroupKey> LANES =
+            List.of(new GroupKey(0, 0), ReservedAddresses.ACTORS, PeerFixtures.GROUP);
 
     private final SendQueue queue = new SendQueue();
     private final ByteBuf sent = Unpooled.buffer();

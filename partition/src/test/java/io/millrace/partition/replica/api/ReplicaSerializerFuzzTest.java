@@ -6,7 +6,7 @@ import akka.actor.ExtendedActorSystem;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.javadsl.Adapter;
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.raft.RaftFixtures;
 import java.io.NotSerializableException;
 import java.util.Arrays;
 import java.util.List;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.AfterAll;
 class ReplicaSerializerFuzzTest {
     private static final List<String> MANIFESTS =
             List.of("O p ph f2 fa o2 s t rt rtn c rc rp2 rp3 rs rf ro2 rn rr rl ru rd ri rx".split(" ", -1));
-    private static final ActorTestKit KIT = ActorTestKit.create("fuzz", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("fuzz", RaftFixtures.CONFIG);
     private static final ReplicaSerializer SERIALIZER =
             new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(KIT.system()));
 

@@ -14,11 +14,12 @@ import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.raft.RaftFixtures;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.partition.serialization.JacksonSerializable;
 import java.io.NotSerializableException;
 import java.nio.ByteBuffer;
@@ -40,7 +41,7 @@ class ReplicaSerializerTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("serializer", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("serializer", RaftFixtures.CONFIG);
     }
 
     @AfterAll

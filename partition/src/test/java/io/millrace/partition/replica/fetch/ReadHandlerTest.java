@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -20,6 +20,7 @@ import io.millrace.partition.replica.api.PartitionReply.Overloaded;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatchBuilder;
@@ -50,7 +51,7 @@ class ReadHandlerTest {
 
     @BeforeAll
     static void startSystem() {
-        kit = ActorTestKit.create("reads", ReplicaGroup.CONFIG);
+        kit = ActorTestKit.create("reads", RaftFixtures.CONFIG);
     }
 
     @AfterAll
@@ -73,7 +74,7 @@ class ReadHandlerTest {
     private int awaitFollower(LeaderObserved leader, ReplicaGroup group) {
         int follower = leader.replica().brokerId() % 3 + 1;
         kit.createTestProbe()
-                .awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
+                .awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
                         .isInstanceOf(Fetched.class));
         return follower;
     }
@@ -85,13 +86,13 @@ class ReadHandlerTest {
     private PartitionReply fetch(ActorRef<? super PartitionCommand> from, long offset, long waitMillis, ReadMode mode) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         from.tell(new PartitionCommand.Fetch(1, offset, 1 << 20, 1, waitMillis, mode, probe.getRef()));
-        return probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        return probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     private Offsets offsets(ActorRef<? super PartitionCommand> from, long timestamp, ReadMode mode) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         from.tell(new PartitionCommand.GetOffsets(1, OptionalLong.of(timestamp), mode, probe.getRef()));
-        return (Offsets) probe.receiveMessage(ReplicaGroup.TIMEOUT);
+        return (Offsets) probe.receiveMessage(RaftFixtures.TIMEOUT);
     }
 
     @Test
@@ -112,7 +113,7 @@ class ReadHandlerTest {
         try (ReplicaGroup group = group(1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "a");
-            int batchBytes = ReplicaGroup.batch("a").sizeBytes();
+            int batchBytes = RaftFixtures.batch("a").sizeBytes();
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             leader.tell(new PartitionCommand.Fetch(5, 0, 1 << 20, 5 * batchBytes, 60_000, probe.getRef()));
             leader.tell(new PartitionCommand.Fetch(3, 0, 1 << 20, 3 * batchBytes, 60_000, probe.getRef()));
@@ -120,7 +121,7 @@ class ReadHandlerTest {
             for (int i = 0; i < 5; i++) {
                 group.produce(leader, "a");
             }
-            assertThat(probe.receiveSeveralMessages(3, ReplicaGroup.TIMEOUT))
+            assertThat(probe.receiveSeveralMessages(3, RaftFixtures.TIMEOUT))
                     .map(Fetched.class::cast)
                     .allSatisfy(fetched ->
                             assertThat(ReplicaGroup.records(fetched.batches())).hasSize((int) fetched.requestId()));
@@ -137,7 +138,7 @@ class ReadHandlerTest {
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             follower.tell(new PartitionCommand.Fetch(7, 1, 1_000, 1, 60_000, COMMITTED, probe.getRef()));
             group.produce(ref(leader), "b");
-            Fetched woken = (Fetched) probe.receiveMessage(ReplicaGroup.TIMEOUT);
+            Fetched woken = (Fetched) probe.receiveMessage(RaftFixtures.TIMEOUT);
             assertThat(ReplicaGroup.records(woken.batches())).hasSize(1);
         }
     }
@@ -179,7 +180,7 @@ class ReadHandlerTest {
             group.stop(follower);
             group.isolate(follower);
             group.start(follower);
-            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
+            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(
                             group.status(follower).term())
                     .as("open")
                     .isPositive());
@@ -188,7 +189,7 @@ class ReadHandlerTest {
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             group.replica(follower)
                     .tell(new PartitionCommand.GetOffsets(1, OptionalLong.empty(), COMMITTED, probe.getRef()));
-            probe.expectMessageClass(NotLeader.class, ReplicaGroup.TIMEOUT);
+            probe.expectMessageClass(NotLeader.class, RaftFixtures.TIMEOUT);
         }
     }
 
@@ -197,7 +198,7 @@ class ReadHandlerTest {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             ActorRef<ReplicaMessage> follower = group.replica(awaitFollower(leader, group));
-            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
                 assertThat(fetch(follower, 0, 0, LINEARIZABLE)).isInstanceOf(Fetched.class);
                 return null;
             });
@@ -240,7 +241,7 @@ class ReadHandlerTest {
             TestProbe<PartitionReply> active = kit.createTestProbe();
             leader.tell(new PartitionCommand.Fetch(1, 0, 1_000, 1, 60_000, active.getRef()));
             group.produce(leader, "a");
-            assertThat(active.receiveMessage(ReplicaGroup.TIMEOUT)).isInstanceOf(Fetched.class);
+            assertThat(active.receiveMessage(RaftFixtures.TIMEOUT)).isInstanceOf(Fetched.class);
             cancelled.expectNoMessage();
         }
     }
@@ -269,6 +270,6 @@ class ReadHandlerTest {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         Payload payload = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
         leader.tell(new PartitionCommand.Produce(1, payload, timestamps.length, probe.getRef()));
-        assertThat(probe.receiveMessage(ReplicaGroup.TIMEOUT)).isInstanceOf(Produced.class);
+        assertThat(probe.receiveMessage(RaftFixtures.TIMEOUT)).isInstanceOf(Produced.class);
     }
 }

@@ -7,9 +7,10 @@ import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.WriteVerdict;
+import io.millrace.partition.raft.RaftFixtures;
+import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
@@ -69,7 +70,7 @@ class ProposalBatcherTest {
     private void offer(int sequence, int records) {
         String[] values = new String[records];
         java.util.Arrays.fill(values, "x");
-        Payload batch = ReplicaGroup.batchOf(PRODUCER, 0, sequence, values);
+        Payload batch = RaftFixtures.batchOf(PRODUCER, 0, sequence, values);
         assertThat(proposals.offer(new Produce(++requestId, batch, records, REPLY_TO.getRef())))
                 .isTrue();
     }
@@ -294,7 +295,7 @@ class ProposalBatcherTest {
                 commitNanos::add);
         for (int round = 0; round < 3; round++) {
             Produce request =
-                    new Produce(++requestId, ReplicaGroup.batchOf(PRODUCER, 0, 9, "gap"), 1, REPLY_TO.getRef());
+                    new Produce(++requestId, RaftFixtures.batchOf(PRODUCER, 0, 9, "gap"), 1, REPLY_TO.getRef());
             assertThat(small.offer(request)).isTrue();
             assertThat(small.offer(request)).isFalse();
             small.next(0, 1, sequencer);

@@ -4,13 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import io.millrace.partition.raft.RaftFixtures;
+import io.millrace.partition.raft.log.TestDisk;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.MemberId;
 import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.replica.TestDisk;
 import io.millrace.partition.replica.api.PartitionSettings;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 class ProducerStateManagerTest {
-    private static final ActorTestKit KIT = ActorTestKit.create("history", ReplicaGroup.CONFIG);
+    private static final ActorTestKit KIT = ActorTestKit.create("history", RaftFixtures.CONFIG);
 
     private final TestDisk disk = new TestDisk();
     private final CountDownLatch writeStarted = new CountDownLatch(1);
@@ -37,7 +38,7 @@ class ProducerStateManagerTest {
     private Disk diskWithBlockingSnapshots() {
         return new Disk() {
             @Override
-            public Storage storageOf(ReplicaId replica) {
+            public Storage storageOf(MemberId replica) {
                 Storage storage = disk.storageOf(replica);
                 return (Storage) Proxy.newProxyInstance(
                         Storage.class.getClassLoader(), new Class<?>[] {Storage.class}, (proxy, method, arguments) -> {
@@ -54,12 +55,12 @@ class ProducerStateManagerTest {
             }
 
             @Override
-            public void delete(ReplicaId replica) {
+            public void delete(MemberId replica) {
                 throw new UnsupportedOperationException();
             }
 
             @Override
-            public void quarantine(ReplicaId replica) {
+            public void quarantine(MemberId replica) {
                 throw new UnsupportedOperationException();
             }
 
@@ -85,11 +86,11 @@ class ProducerStateManagerTest {
         for (int i = 0; i < 10; i++) {
             group.produce(leader, "value " + i);
         }
-        assertThat(writeStarted.await(ReplicaGroup.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+        assertThat(writeStarted.await(RaftFixtures.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                 .isTrue();
 
         CompletableFuture<Void> closing = CompletableFuture.runAsync(group::close);
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
             assertThat(group.openLogs().count()).isZero();
             return null;
         });

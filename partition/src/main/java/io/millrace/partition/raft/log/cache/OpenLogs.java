@@ -2,12 +2,13 @@ package io.millrace.partition.raft.log.cache;
 
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.redo.RedoLog;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.MemberId;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** The open logs of a broker, ordered by replica name. Thread-safe. */
 public final class OpenLogs {
@@ -31,7 +32,7 @@ public final class OpenLogs {
     }
 
     /** @param onCorruption receives a description of corruption found in the log; called from any thread */
-    public record OpenLog(String replica, String topic, SegmentedLog log, Consumer<String> onCorruption) {}
+    public record OpenLog(MemberId member, SegmentedLog log, Consumer<String> onCorruption) {}
 
     /** Returns the read-ahead cache shared by all logs. */
     public ReadAheadCache readAheadCache() {
@@ -43,11 +44,11 @@ public final class OpenLogs {
         return slices;
     }
 
-    public void register(ReplicaId replica, SegmentedLog log, Consumer<String> onCorruption) {
-        logs.put(replica.entityId(), new OpenLog(replica.entityId(), replica.topic(), log, onCorruption));
+    public void register(MemberId replica, SegmentedLog log, Consumer<String> onCorruption) {
+        logs.put(replica.entityId(), new OpenLog(replica, log, onCorruption));
     }
 
-    public void unregister(ReplicaId replica) {
+    public void unregister(MemberId replica) {
         logs.remove(replica.entityId());
     }
 
@@ -60,10 +61,10 @@ public final class OpenLogs {
         return logs.size();
     }
 
-    /** Returns the size of each topic's logs, excluding indexes and preallocated space. */
-    public Map<String, Long> sizeBytesByTopic() {
+    /** Returns the total size of the logs with each label, excluding indexes and preallocated space. */
+    public Map<String, Long> sizeBytesBy(Function<MemberId, String> label) {
         Map<String, Long> sizes = new HashMap<>();
-        logs.values().forEach(open -> sizes.merge(open.topic(), open.log().sizeBytes(), Long::sum));
+        logs.values().forEach(open -> sizes.merge(label.apply(open.member()), open.log().sizeBytes(), Long::sum));
         return sizes;
     }
 }

@@ -1,6 +1,6 @@
 package io.millrace.partition.raft.log.storage;
 
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.MemberId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,13 +12,13 @@ public interface Disk {
     String QUARANTINE_SUFFIX = ".damaged";
 
     /** Returns the storage for a replica's log, which is empty for a new replica. Blocks. */
-    Storage storageOf(ReplicaId replica) throws IOException;
+    Storage storageOf(MemberId replica) throws IOException;
 
     /** Moves a replica's files aside for inspection by an operator, replacing any earlier quarantined copy. Blocks. */
-    void quarantine(ReplicaId replica) throws IOException;
+    void quarantine(MemberId replica) throws IOException;
 
     /** Deletes a replica's files and its quarantined copy, if they exist. The log must be closed. Blocks. */
-    void delete(ReplicaId replica) throws IOException;
+    void delete(MemberId replica) throws IOException;
 
     /** Returns the free space level as of the last check. Thread-safe and non-blocking. */
     DiskSpace space();
@@ -31,18 +31,18 @@ public interface Disk {
     static Disk in(Path directory, Supplier<DiskSpace> space) {
         return new Disk() {
             @Override
-            public Storage storageOf(ReplicaId replica) throws IOException {
+            public Storage storageOf(MemberId replica) throws IOException {
                 return FileStorage.in(directory.resolve(replica.group()));
             }
 
             @Override
-            public void quarantine(ReplicaId replica) throws IOException {
+            public void quarantine(MemberId replica) throws IOException {
                 FileStorage.move(
                         directory.resolve(replica.group()), directory.resolve(replica.group() + QUARANTINE_SUFFIX));
             }
 
             @Override
-            public void delete(ReplicaId replica) throws IOException {
+            public void delete(MemberId replica) throws IOException {
                 if (Files.isDirectory(directory.resolve(replica.group()))) {
                     quarantine(replica); // atomic rename, so a partly deleted log is never mistaken for a complete one
                 }

@@ -2,6 +2,7 @@ package io.millrace.partition.raft.log.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
@@ -10,7 +11,6 @@ import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
@@ -69,7 +69,7 @@ class CachedLogTest {
     }
 
     private static Entry data(long index, long term, long offset, String value) {
-        Payload payload = ReplicaGroup.batch(value);
+        Payload payload = RaftFixtures.batch(value);
         RecordBatches.assignOffsets(
                 payload.array(), payload.arrayOffset(), payload.arrayOffset() + payload.sizeBytes(), offset, (int)
                         term);

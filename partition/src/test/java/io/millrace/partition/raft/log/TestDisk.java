@@ -1,11 +1,10 @@
-package io.millrace.partition.replica;
+package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.SimulatedStorage;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.MemberId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -38,7 +37,7 @@ public final class TestDisk implements Disk {
     }
 
     /** Blocks reads and fsyncs. */
-    void hangReads() {
+    public void hangReads() {
         hangsReads = true;
         onlyFsyncs = true;
         hanging.writeLock().lock();
@@ -55,12 +54,12 @@ public final class TestDisk implements Disk {
     }
 
     @Override
-    public Storage storageOf(ReplicaId replica) {
+    public Storage storageOf(MemberId replica) {
         return new HangingStorage();
     }
 
     @Override
-    public void quarantine(ReplicaId replica) throws IOException {
+    public void quarantine(MemberId replica) throws IOException {
         for (String name : storage.list()) {
             storage.delete(name);
         }
@@ -69,14 +68,14 @@ public final class TestDisk implements Disk {
     }
 
     @Override
-    public void delete(ReplicaId replica) throws IOException {
+    public void delete(MemberId replica) throws IOException {
         for (String name : storage.list()) {
             storage.delete(name);
         }
     }
 
     /** Returns the number of logs that were quarantined. This disk deletes them. */
-    int quarantineCount() {
+    public int quarantineCount() {
         return quarantineCount.get();
     }
 

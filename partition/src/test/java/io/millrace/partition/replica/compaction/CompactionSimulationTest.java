@@ -1,10 +1,23 @@
-package io.millrace.partition.sim;
+package io.millrace.partition.replica.compaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.sim.MutatedCoreTest.Mutant;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.sim.Compaction;
+import io.millrace.partition.sim.Fault;
+import io.millrace.partition.sim.FaultCounts;
+import io.millrace.partition.sim.HashingStateMachine;
+import io.millrace.partition.sim.Mutant;
+import io.millrace.partition.sim.MutatedSources;
+import io.millrace.partition.sim.Rotation;
+import io.millrace.partition.sim.Scenario;
+import io.millrace.partition.sim.ShellBehavior;
+import io.millrace.partition.sim.SimulatedCluster;
+import io.millrace.partition.sim.SimulationFailure;
+import io.millrace.partition.sim.ViolationSearch;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
@@ -79,8 +92,8 @@ public class CompactionSimulationTest {
 
     private static class Compacting extends ShellBehavior {
         @Override
-        boolean compacts() {
-            return true;
+        protected Optional<Compaction> compaction() {
+            return Optional.of(new ProductionCompaction());
         }
     }
 
@@ -106,7 +119,7 @@ public class CompactionSimulationTest {
     void cleaningUncommittedRecordsIsDetected() {
         ShellBehavior bug = new Compacting() {
             @Override
-            long cleanUpTo(long stableIndex, long lastIndex) {
+            protected long cleanUpTo(long stableIndex, long lastIndex) {
                 return lastIndex;
             }
         };
@@ -117,7 +130,7 @@ public class CompactionSimulationTest {
     void truncatingBeforeTheCompactedLogIsInstalledIsDetected() {
         ShellBehavior bug = new Compacting() {
             @Override
-            boolean truncatesBeforeCleaning() {
+            protected boolean truncatesBeforeCleaning() {
                 return true;
             }
         };
@@ -171,7 +184,7 @@ public class CompactionSimulationTest {
     private static SimulatedCluster run(ShellBehavior behavior, long seed) {
         Scenario scenario = seed % 4 == 0 ? Scenario.ofSeed(seed).withReassignments() : Scenario.ofSeed(seed);
         SimulatedCluster cluster =
-                new SimulatedCluster(scenario, behavior, Set.of(), ObservableStateMachine::ofPartition);
+                new SimulatedCluster(scenario, behavior, Set.of(), () -> new HashingStateMachine(new PartitionStateMachine()));
         cluster.run(STEPS);
         cluster.heal();
         return cluster;

@@ -1,4 +1,4 @@
-package io.millrace.partition.replica.offsets;
+package io.millrace.partition.raft.log;
 
 import java.util.ArrayDeque;
 import java.util.OptionalLong;

@@ -1,6 +1,5 @@
-package io.millrace.partition.replica.api;
+package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;

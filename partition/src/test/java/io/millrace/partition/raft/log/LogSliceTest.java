@@ -1,11 +1,11 @@
-package io.millrace.partition.replica.api;
+package io.millrace.partition.raft.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.RaftFixtures;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.protocol.record.RecordBatch;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -39,7 +39,7 @@ class LogSliceTest {
     }
 
     private static Entry data(long index, long offset, int valueBytes) {
-        byte[] batch = ReplicaGroup.batch("x".repeat(valueBytes)).toByteArray();
+        byte[] batch = RaftFixtures.batch("x".repeat(valueBytes)).toByteArray();
         ByteBuffer.wrap(batch).putLong(0, offset); // the base offset field of the batch
         return new Entry(index, 1, EntryType.DATA, Payload.wrap(batch));
     }

@@ -1,4 +1,4 @@
-package io.millrace.partition.raft.routing;
+package io.millrace.partition.routing;
 
 import io.millrace.partition.raft.message.Message;
 

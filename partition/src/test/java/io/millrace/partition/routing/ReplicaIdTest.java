@@ -1,4 +1,4 @@
-package io.millrace.partition.raft.routing;
+package io.millrace.partition.routing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,6 +1,7 @@
-package io.millrace.partition.raft.routing;
+package io.millrace.partition.routing;
 
-import io.millrace.protocol.PartitionKey;
+import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.routing.MemberId;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -11,19 +12,24 @@ import java.util.regex.Pattern;
  * @param topicId distinguishes the topic from earlier ones with the same name; 0 for the metadata group
  * @param brokerId the broker that hosts the replica; it never changes
  */
-public record ReplicaId(String topic, long topicId, int partition, int brokerId) {
+public record ReplicaId(String topic, long topicId, int partition, int brokerId) implements MemberId {
     /** How much of a topic name {@link #group} keeps. Directory names depend on it, so it must not change. */
     public static final int GROUP_TOPIC_LENGTH_MAX = 180;
 
     private static final Pattern FORMAT =
             Pattern.compile("(?<topic>.+)-(?<partition>\\d+)~(?<id>\\d+)@(?<broker>\\d+)");
 
-    /** Returns whether this replica belongs to the metadata group. */
+    /** Returns the replica that a member stands for. Every Raft group of a broker has ids of this class. */
+    public static ReplicaId of(MemberId member) {
+        return (ReplicaId) member;
+    }
+
+    @Override
     public boolean isMetadata() {
         return topicId == 0;
     }
 
-    /** Returns the id of the same partition's replica on another broker. */
+    @Override
     public ReplicaId on(int otherBrokerId) {
         return new ReplicaId(topic, topicId, partition, otherBrokerId);
     }
@@ -32,15 +38,18 @@ public record ReplicaId(String topic, long topicId, int partition, int brokerId)
      * Returns the name of the Raft group, such as {@code orders-0~17}. It is a valid file name, so a long topic name is
      * truncated. The topic id keeps it unique.
      */
+    @Override
     public String group() {
         return topic.substring(0, Math.min(topic.length(), GROUP_TOPIC_LENGTH_MAX)) + "-" + partition + "~" + topicId;
     }
 
-    public PartitionKey groupKey() {
-        return new PartitionKey(topicId, partition);
+    @Override
+    public GroupKey groupKey() {
+        return new GroupKey(topicId, partition);
     }
 
     /** Returns the sharded entity id, such as {@code orders-0~17@2}. */
+    @Override
     public String entityId() {
         return topic + "-" + partition + "~" + topicId + "@" + brokerId;
     }

@@ -1,4 +1,4 @@
-package io.millrace.partition.replica.offsets;
+package io.millrace.partition.raft.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

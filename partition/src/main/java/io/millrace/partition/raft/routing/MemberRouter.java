@@ -1,16 +1,12 @@
 package io.millrace.partition.raft.routing;
 
+import io.millrace.partition.raft.message.Message;
 import java.util.OptionalLong;
 
-/** Routes messages to replicas on any broker. */
-public interface PeerRouter {
-    /**
-     * Sends a message, starting the destination replica if necessary. The message is dropped, never queued, if the
-     * broker is not alive.
-     *
-     * @return whether the message was sent
-     */
-    boolean send(ReplicaId to, ReplicaMessage message);
+/** A router of Raft messages to members on any broker. Implementations are thread-safe and do not block. */
+public interface MemberRouter {
+    /** Sends a message. It is dropped, never queued, if the member's broker is not alive. */
+    void sendRaftMessage(MemberId to, Message message);
 
     /** Returns whether the broker is alive, according to the peer connections. */
     boolean isReachable(int brokerId);

@@ -1,0 +1,53 @@
+package io.millrace.partition.hosting;
+
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.runtime.ElectionLimiter;
+import io.millrace.partition.raft.runtime.RaftContext;
+import io.millrace.partition.raft.runtime.ReassignmentThrottle;
+import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.routing.PeerRouter;
+import java.util.function.LongSupplier;
+
+/**
+ * The resources shared by all replicas of a broker. {@link RaftContext} describes most of them.
+ *
+ * @param ledPartitions the partitions that this broker leads, with their load
+ */
+public record ReplicaContext(
+        Disk disk,
+        OpenLogs openLogs,
+        LedPartitions ledPartitions,
+        RaftSettings raft,
+        LogSettings log,
+        CacheBudget caches,
+        PeerRouter peers,
+        PeerTransport connections,
+        ElectionLimiter electionLimiter,
+        ReassignmentThrottle throttle,
+        ReplicaMetrics metrics,
+        LongSupplier monotonicMillis,
+        LongSupplier wallClockMillis)
+        implements RaftContext {
+    public ReplicaContext withLog(LogSettings settings) {
+        return new ReplicaContext(
+                disk,
+                openLogs,
+                ledPartitions,
+                raft,
+                settings,
+                caches,
+                peers,
+                connections,
+                electionLimiter,
+                throttle,
+                metrics,
+                monotonicMillis,
+                wallClockMillis);
+    }
+}
