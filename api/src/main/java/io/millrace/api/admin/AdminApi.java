@@ -51,7 +51,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** The operations that administer topics. */
+/**
+ * The operations that administer topics.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A request to
+ * the controller can fail with {@code CONTROLLER_UNAVAILABLE}, or with {@code OUTCOME_UNKNOWN} if the change may have
+ * been applied. If the caller has no deadline, such a request times out after 30 seconds.
+ */
 public final class AdminApi {
     static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -96,11 +102,19 @@ public final class AdminApi {
         this.timeouts = timeouts;
     }
 
+    /** Creates a topic. See {@link #createTopic(CreateTopicRequest, boolean, RequestContext)}. */
     public CompletionStage<CreateTopicResponse> createTopic(CreateTopicRequest request, RequestContext context) {
         return createTopic(request, false, context);
     }
 
-    /** Creates a topic, or in a dry run returns the topic that would be created. */
+    /**
+     * Creates a topic and waits for its leaders, or in a dry run returns the topic that would be created. The call
+     * still succeeds if that wait expires. Requires {@code CREATE} on the topic.
+     *
+     * <p>Fails with {@code INVALID_TOPIC_NAME}, {@code TOPIC_ALREADY_EXISTS}, {@code INVALID_PARTITIONS},
+     * {@code INVALID_REPLICATION_FACTOR}, {@code INVALID_REQUEST} for invalid settings or an invalid assignment, or
+     * {@code POLICY_VIOLATION} if the partitions exceed the caller's fair share.
+     */
     public CompletionStage<CreateTopicResponse> createTopic(
             CreateTopicRequest request, boolean dryRun, RequestContext context) {
         Resource topic = Resource.topic(request.getName());
@@ -116,7 +130,13 @@ public final class AdminApi {
                         () -> create(request, false, context));
     }
 
-    /** Restores a topic. It needs a super user, because it gives access to the records of any cluster in the store. */
+    /**
+     * Creates a topic from the records that another cluster has uploaded to the object store. Requires a super user,
+     * because it gives access to the records of any cluster in the store.
+     *
+     * <p>Fails like {@link #createTopic(CreateTopicRequest, boolean, RequestContext)}, with {@code INVALID_REQUEST} if
+     * the source is missing, ambiguous or unreadable, or with {@code OVERLOADED} if too many restores are in progress.
+     */
     public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, RequestContext context) {
         return access.asSuperUser(context, "restore-topic", AuditDetails.of(request), () -> {
             var unused = topics.metadata(); // Fails until the cluster id is known.
@@ -196,11 +216,13 @@ public final class AdminApi {
     }
 
     /**
-     * Creates a missing topic with the defaults, if the setting {@code auto-create-topics} is on. Completes with true if
-     * the topic now exists, after a short wait for its leaders, and with false if the setting is off or the name is
+     * Creates a missing topic with the defaults, if the setting {@code auto-create-topics} is on. Completes with true
+     * if the topic now exists, after a short wait for its leaders, and with false if the setting is off or the name is
      * internal. If another broker has just created the topic, this broker's metadata may not show it yet.
      *
-     * @throws io.millrace.node.error.ApiException NOT_AUTHORIZED or OVERLOADED; the stage fails as for CreateTopic
+     * <p>Requires {@code CREATE} on the topic. Fails with {@code OVERLOADED} if too many creations are in progress, and
+     * otherwise like {@link #createTopic(CreateTopicRequest, boolean, RequestContext)}, except that an existing topic
+     * is not an error.
      */
     public CompletionStage<Boolean> autoCreate(String topic, RequestContext context) {
         return autoCreator.autoCreate(topic, context);
@@ -217,22 +239,41 @@ public final class AdminApi {
                 context);
     }
 
+    /**
+     * Deletes a partition's records before an offset, and returns the new log start offset. Requires {@code DELETE} on
+     * the topic.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code OFFSET_OUT_OF_RANGE},
+     * {@code INVALID_REQUEST} for an internal topic, or {@code POLICY_VIOLATION} if the topic's {@code cleanup.policy}
+     * is only {@code compact}. The request to the leader can fail with {@code NO_LEADER}, {@code REPLICA_FAILED},
+     * {@code OVERLOADED}, {@code REQUEST_TIMED_OUT} or {@code OUTCOME_UNKNOWN}.
+     */
     public CompletionStage<DeleteRecordsResponse> deleteRecords(DeleteRecordsRequest request, RequestContext context) {
         return recordDeletion.deleteRecords(request, context);
     }
 
-    /** Returns all settings of a topic, including the defaults. */
+    /**
+     * Returns all settings of a topic, including the defaults. Requires {@code DESCRIBE_CONFIGS} on the topic. Fails
+     * with {@code UNKNOWN_TOPIC}.
+     */
     public List<TopicSettingValue> describeTopicSettings(String topic, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.topic(topic));
         return TopicSettingValue.allOf(topics.topic(topic).settings(), settings.get());
     }
 
+    /** Alters a topic. See {@link #alterTopic(AlterTopicRequest, Map, Map, boolean, RequestContext)}. */
     public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, RequestContext context) {
         return alterTopic(request, Map.of(), Map.of(), false, context);
     }
 
     /**
-     * Alters a topic, or in a dry run returns the topic as it would be.
+     * Changes a topic's settings, adds partitions, or does both atomically. A dry run returns the topic as it would be.
+     * A change of settings requires {@code ALTER_CONFIGS} on the topic, and any other request requires {@code ALTER}.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code INVALID_PARTITIONS}, {@code INVALID_REPLICATION_FACTOR} if too few
+     * brokers are available for new partitions, or {@code POLICY_VIOLATION} if the partitions exceed the caller's fair
+     * share. Invalid settings, an invalid assignment, a lower partition count and an internal topic cause
+     * {@code INVALID_REQUEST}.
      *
      * @param append comma-separated elements to add to list settings
      * @param subtract comma-separated elements to remove from list settings
@@ -339,6 +380,10 @@ public final class AdminApi {
         });
     }
 
+    /**
+     * Deletes a topic. Requires {@code DELETE} on the topic. Fails with {@code UNKNOWN_TOPIC}, or with
+     * {@code INVALID_REQUEST} for an internal topic.
+     */
     public CompletionStage<DeleteTopicResponse> deleteTopic(DeleteTopicRequest request, RequestContext context) {
         Resource topic = Resource.topic(request.getName());
         return access.change(
@@ -352,7 +397,11 @@ public final class AdminApi {
                 .thenApply(done -> DeleteTopicResponse.getDefaultInstance());
     }
 
-    /** Deletes the topic with this id and returns its name. An error names the topic only if the caller may see it. */
+    /**
+     * Deletes the topic with this id and returns its name. Requires {@code DESCRIBE} and {@code DELETE} on the topic.
+     * Fails with {@code UNKNOWN_TOPIC}, or with {@code INVALID_REQUEST} for an internal topic. An error names the topic
+     * only if the caller may describe it.
+     */
     public CompletionStage<String> deleteTopic(long topicId, RequestContext context) {
         TopicMetadata topic =
                 topics.topicWithId(topicId).orElseThrow(() -> new ApiError.UnknownTopic("").asException());
@@ -373,6 +422,7 @@ public final class AdminApi {
         }
     }
 
+    /** Lists the topics in this broker's metadata on which the caller has {@code DESCRIBE}. */
     public CompletionStage<ListTopicsResponse> listTopics(ListTopicsRequest request, RequestContext context) {
         ListTopicsResponse.Builder response = ListTopicsResponse.newBuilder();
         topics.metadata().topics().values().stream()
@@ -382,6 +432,11 @@ public final class AdminApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    /**
+     * Returns a topic and the state that each partition's leader reports. A partition has no state if its leader does
+     * not respond within 3 seconds. Requires {@code DESCRIBE} on the topic. Fails with {@code UNKNOWN_TOPIC}, or with
+     * {@code OVERLOADED} if too many replicas are being inspected.
+     */
     public CompletionStage<DescribeTopicResponse> describeTopic(DescribeTopicRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(request.getName()));
         TopicMetadata topic = topics.topic(request.getName());
@@ -435,6 +490,7 @@ public final class AdminApi {
         return Duration.ofMillis(timeouts.timeoutMillis(context, TIMEOUT));
     }
 
+    /** Returns the limit on automatic topic creations in progress. */
     public Capacity capacity() {
         return autoCreator.creations;
     }

@@ -61,7 +61,15 @@ import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
-/** The operations that administer reassignments, leaders, brokers and voters. */
+/**
+ * The operations that administer reassignments, leaders, brokers and voters. Listings come from this broker's metadata.
+ *
+ * <p>Unless a method states otherwise, a change or its dry run requires {@code ALTER} on the cluster, and a listing
+ * requires {@code DESCRIBE} on the cluster. Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or
+ * {@code BROKER_NOT_READY}. A request to the controller can fail with {@code CONTROLLER_UNAVAILABLE}, or with
+ * {@code OUTCOME_UNKNOWN} if the change may have been applied. If the caller has no deadline, such a request times out
+ * after 30 seconds.
+ */
 public final class ClusterAdminApi {
     /** The limit on partitions per request, so that the change fits into one replicated metadata entry. */
     private static final int REASSIGNMENTS_MAX = 10_000;
@@ -94,6 +102,15 @@ public final class ClusterAdminApi {
         this.settings = settings;
     }
 
+    /**
+     * Starts or cancels reassignments, or changes a topic's replication factor. Completes when the target assignment is
+     * committed, which is before any records are copied.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code UNKNOWN_BROKER},
+     * {@code INVALID_REPLICATION_FACTOR}, or {@code REASSIGNMENT_REFUSED}, for example if a new broker is unreachable
+     * or another reassignment is in progress. A request with both a topic and partitions, or with more than 10,000
+     * partitions, causes {@code INVALID_REQUEST}.
+     */
     public CompletionStage<ReassignmentPlan> reassignPartitions(
             ReassignPartitionsRequest request, RequestContext context) {
         return alterCluster(
@@ -132,6 +149,11 @@ public final class ClusterAdminApi {
                 .thenApply(ReassignmentConversions::plan);
     }
 
+    /**
+     * Starts, stops or only plans the balancing of replicas across brokers. Fails with {@code REASSIGNMENT_REFUSED}
+     * while a broker is down or still draining, or with {@code INVALID_REQUEST} for a request that is both a stop and a
+     * dry run.
+     */
     public CompletionStage<RebalanceReplicasResponse> rebalanceReplicas(
             RebalanceReplicasRequest request, RequestContext context) {
         return alterCluster(
@@ -155,6 +177,7 @@ public final class ClusterAdminApi {
         return controllerClient.rebalanceReplicas(mode, timeout(context)).thenApply(ReassignmentConversions::balance);
     }
 
+    /** Lists the reassignments in progress, in the topics that the caller may describe. */
     public CompletionStage<ListReassignmentsResponse> listReassignments(
             ListReassignmentsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
@@ -162,6 +185,11 @@ public final class ClusterAdminApi {
                 ReassignmentConversions.reassignments(topics.metadata(), leaders, access.visibleTopics(context)));
     }
 
+    /**
+     * Marks a broker as draining, and returns the planned reassignments of its replicas without waiting for them. Fails
+     * with {@code UNKNOWN_BROKER}, or with {@code REASSIGNMENT_REFUSED} if too few brokers would remain for a partition
+     * or for the metadata quorum.
+     */
     public CompletionStage<ReassignmentPlan> drainBroker(DrainBrokerRequest request, RequestContext context) {
         return alterCluster(
                 context,
@@ -173,6 +201,7 @@ public final class ClusterAdminApi {
                         .thenApply(ReassignmentConversions::plan));
     }
 
+    /** Allows a draining broker to hold replicas again. Fails with {@code UNKNOWN_BROKER}. */
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, RequestContext context) {
         return alterCluster(
                 context, "undrain-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerClient
@@ -180,6 +209,10 @@ public final class ClusterAdminApi {
                         .thenApply(done -> UndrainBrokerResponse.getDefaultInstance()));
     }
 
+    /**
+     * Removes a broker from the cluster metadata. Fails with {@code UNKNOWN_BROKER}, or with
+     * {@code REASSIGNMENT_REFUSED} if the broker is running, holds replicas or is a metadata voter.
+     */
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, RequestContext context) {
         return alterCluster(
@@ -188,12 +221,17 @@ public final class ClusterAdminApi {
                         .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance()));
     }
 
+    /** Alters broker settings. See {@link #alterBrokerConfig(AlterBrokerConfigRequest, boolean, RequestContext)}. */
     public CompletionStage<AlterBrokerConfigResponse> alterBrokerConfig(
             AlterBrokerConfigRequest request, RequestContext context) {
         return alterBrokerConfig(request, false, context);
     }
 
-    /** Alters broker settings, or in a dry run only validates the change. */
+    /**
+     * Sets or removes dynamic settings of one broker or of all brokers. A dry run only validates the change. Requires
+     * {@code ALTER_CONFIGS} on the cluster. Fails with {@code UNKNOWN_BROKER}, or with {@code INVALID_REQUEST} if a
+     * setting is unknown, needs a restart or has an invalid value.
+     */
     public CompletionStage<AlterBrokerConfigResponse> alterBrokerConfig(
             AlterBrokerConfigRequest request, boolean dryRun, RequestContext context) {
         access.require(context, Operation.ALTER_CONFIGS, Resource.CLUSTER);
@@ -212,6 +250,10 @@ public final class ClusterAdminApi {
                 : access.audited(context, Resource.CLUSTER, "alter-broker-config", AuditDetails.of(request), change);
     }
 
+    /**
+     * Returns this broker's effective settings, and the dynamic settings of all brokers. Requires
+     * {@code DESCRIBE_CONFIGS} on the cluster.
+     */
     public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
             DescribeBrokerConfigRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
@@ -222,18 +264,23 @@ public final class ClusterAdminApi {
                 topics.metadata().brokerSettings()));
     }
 
-    /** Returns the names of the dynamic settings of one broker, or of those for all brokers. */
+    /**
+     * Returns the names of the dynamic settings of one broker, or of those for all brokers. Requires
+     * {@code DESCRIBE_CONFIGS} on the cluster.
+     */
     public Set<String> overriddenSettings(OptionalInt broker, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
         return topics.metadata().brokerSettings().overridesOf(broker).keySet();
     }
 
+    /** Lists the registered brokers, with their replica and leader counts and the reason why a drain is blocked. */
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return CompletableFuture.completedFuture(ReassignmentConversions.brokers(
                 topics.metadata(), leaders, alive, access.visibleTopics(context), context.listener()));
     }
 
+    /** Returns the cluster's feature level, and the range of levels that each broker supports. */
     public CompletionStage<DescribeFeaturesResponse> describeFeatures(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata known = topics.metadata();
@@ -246,6 +293,10 @@ public final class ClusterAdminApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    /**
+     * Raises the cluster's feature level, which cannot be undone. Fails with {@code INVALID_REQUEST} if the level is
+     * lower than the current one, or if a registered broker does not support it.
+     */
     public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(
             UpgradeFeaturesRequest request, RequestContext context) {
         int level = request.getFeatureLevel();
@@ -255,6 +306,7 @@ public final class ClusterAdminApi {
                         UpgradeFeaturesResponse.newBuilder().setChanged(changed).build()));
     }
 
+    /** Lists the members of the metadata quorum with their roles, and the configured size of the quorum. */
     public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata known = topics.metadata();
@@ -268,6 +320,10 @@ public final class ClusterAdminApi {
                         .build());
     }
 
+    /**
+     * Adds a broker to the target voters of the metadata quorum. It does not wait until the broker has caught up and is
+     * promoted. Fails with {@code UNKNOWN_BROKER} or {@code VOTER_CHANGE_REFUSED}.
+     */
     public CompletionStage<ChangeVoterResponse> addVoter(ChangeVoterRequest request, RequestContext context) {
         return alterCluster(
                 context,
@@ -277,6 +333,10 @@ public final class ClusterAdminApi {
                 () -> setVoter(request.getBrokerId(), true, context));
     }
 
+    /**
+     * Removes a broker from the target voters of the metadata quorum. It does not wait until the broker is demoted.
+     * Fails with {@code UNKNOWN_BROKER} or {@code VOTER_CHANGE_REFUSED}.
+     */
     public CompletionStage<ChangeVoterResponse> removeVoter(ChangeVoterRequest request, RequestContext context) {
         return alterCluster(
                 context,
@@ -295,6 +355,11 @@ public final class ClusterAdminApi {
                         .build());
     }
 
+    /**
+     * Transfers a partition's leadership, and completes when the given broker leads. Fails with {@code UNKNOWN_TOPIC},
+     * {@code UNKNOWN_PARTITION}, {@code UNKNOWN_BROKER}, {@code NO_LEADER}, or {@code LEADER_NOT_TRANSFERRED} if that
+     * broker cannot take over.
+     */
     public CompletionStage<TransferLeaderResponse> transferLeader(
             TransferLeaderRequest request, RequestContext context) {
         return alterCluster(
@@ -313,7 +378,10 @@ public final class ClusterAdminApi {
                         .thenApply(done -> TransferLeaderResponse.getDefaultInstance()));
     }
 
-    /** Returns the partitions that the caller may describe and that are not led by their preferred leader. */
+    /**
+     * Returns the partitions that the caller may describe and that are not led by their preferred leader. Requires
+     * {@code ALTER} on the cluster, because it is a step of a leader election.
+     */
     public List<TopicPartition> partitionsWithoutPreferredLeader(RequestContext context) {
         access.require(context, Operation.ALTER, Resource.CLUSTER);
         return topics.metadata().topics().values().stream()
@@ -324,7 +392,10 @@ public final class ClusterAdminApi {
                 .toList();
     }
 
-    /** Transfers a partition's leadership to its preferred leader. Returns false if that broker already leads. */
+    /**
+     * Transfers a partition's leadership to its preferred leader. Returns false if that broker already leads. Fails
+     * like {@link #transferLeader}.
+     */
     public CompletionStage<Boolean> electPreferredLeader(String name, int partition, RequestContext context) {
         access.require(context, Operation.ALTER, Resource.CLUSTER);
         TopicMetadata topic = topics.topic(name);
@@ -342,7 +413,10 @@ public final class ClusterAdminApi {
                         .thenApply(done -> true));
     }
 
-    /** Returns whether a partition has a leader, to a caller that may elect one. */
+    /**
+     * Returns whether this broker knows a leader of the partition. Requires {@code ALTER} on the cluster, because it is
+     * a step of a leader election. Fails with {@code UNKNOWN_TOPIC} or {@code UNKNOWN_PARTITION}.
+     */
     public boolean hasLeader(String name, int partition, RequestContext context) {
         access.require(context, Operation.ALTER, Resource.CLUSTER);
         TopicMetadata topic = topics.topic(name);
@@ -358,6 +432,11 @@ public final class ClusterAdminApi {
                 .isPresent();
     }
 
+    /**
+     * Starts the transfers that balance leadership across brokers, and returns them without waiting for their outcomes.
+     * A dry run only returns them. Fails with {@code CONTROLLER_UNAVAILABLE} also if transfers are already in progress,
+     * or if a fault prevents balancing.
+     */
     public CompletionStage<RebalanceLeadersResponse> rebalanceLeaders(
             RebalanceLeadersRequest request, RequestContext context) {
         return alterCluster(

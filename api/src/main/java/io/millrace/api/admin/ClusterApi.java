@@ -26,7 +26,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntPredicate;
 
-/** The cluster metadata and health operations. They respond from local state, without contacting other brokers. */
+/**
+ * The operations that report the cluster metadata and this broker's health. They do not need the controller.
+ *
+ * <p>Both methods can fail with {@code NOT_AUTHORIZED} or {@code SESSION_EXPIRED}.
+ */
 public final class ClusterApi {
     private final AccessControl access;
     private final TopicLookup topics;
@@ -53,6 +57,11 @@ public final class ClusterApi {
         this.disk = disk;
     }
 
+    /**
+     * Returns the brokers that have the caller's listener, and the requested topics with their leaders. Requires
+     * {@code DESCRIBE} on each requested topic. A request without topics returns all that the caller may describe,
+     * except internal ones. Fails with {@code UNKNOWN_TOPIC} or {@code BROKER_NOT_READY}.
+     */
     public CompletionStage<GetMetadataResponse> getMetadata(GetMetadataRequest request, RequestContext context) {
         access.requireTopics(context, Operation.DESCRIBE, request.getTopicsList().stream());
         ClusterMetadata known = topics.metadata();
@@ -79,6 +88,10 @@ public final class ClusterApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    /**
+     * Runs a health check, which takes up to about two seconds. The report names only the topics that the caller may
+     * describe. Requires {@code DESCRIBE} on the cluster.
+     */
     public CompletionStage<GetHealthResponse> getHealth(GetHealthRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return health.check().thenApply(report -> toResponse(report.withTopics(access.visibleTopics(context))));

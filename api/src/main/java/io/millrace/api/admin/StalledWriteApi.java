@@ -30,7 +30,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.regex.Matcher;
 
-/** The operations on internal writes that keep failing. {@code admin.proto} lists their errors. Thread-safe. */
+/**
+ * The operations on internal writes that keep failing, such as dead letters and transaction markers. Thread-safe.
+ *
+ * <p>Both methods require {@code ALTER} on the cluster, and can fail with {@code NOT_AUTHORIZED},
+ * {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}.
+ */
 public final class StalledWriteApi {
     /** An unavailable coordinator must not use up the caller's deadline. */
     private static final long LIST_TIMEOUT_MILLIS = 3_000;
@@ -56,7 +61,11 @@ public final class StalledWriteApi {
         }
     }
 
-    /** Requires ALTER, because it names the topics, groups and transactional ids of all users. */
+    /**
+     * Lists the records of stalled writes. A coordinator that does not respond within 3 seconds is counted in the
+     * response, and causes no error. {@code DESCRIBE} is not enough, because the response names the topics, groups and
+     * transactional ids of all users.
+     */
     public CompletionStage<ListStalledWritesResponse> list(ListStalledWritesRequest request, RequestContext caller) {
         access.require(caller, Operation.ALTER, Resource.CLUSTER);
         long deadline = gateway.nowMillis() + Math.min(LIST_TIMEOUT_MILLIS, timeouts.timeoutMillis(caller));
@@ -71,6 +80,12 @@ public final class StalledWriteApi {
         return response.thenApply(ListStalledWritesResponse.Builder::build).toCompletableFuture();
     }
 
+    /**
+     * Discards one record of a stalled write, so that the write can continue with its other records. Fails with
+     * {@code INVALID_REQUEST} if the id names no stalled record, or one that cannot be skipped. A request to a
+     * coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a
+     * change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+     */
     public CompletionStage<SkipStalledWriteResponse> skip(SkipStalledWriteRequest request, RequestContext caller) {
         return access.change(
                 caller,
