@@ -41,7 +41,13 @@ public final class ConsumeApi {
     }
 
     /**
-     * Serves one stream. The responses fail with an {@code ApiException}, or with the failure of the requests.
+     * Serves one stream, for which the broker runs a member of a consumer group. Requires {@code READ} on the group and
+     * on its topics.
+     *
+     * <p>The stream retries temporary errors, and rejoins the group if its member is fenced. It ends with the other
+     * errors of {@link GroupApi#heartbeat}, with {@code REQUEST_TIMED_OUT} if the client exceeds its processing
+     * timeout, with {@code OVERLOADED} if there are too many streams, or with the failure of the requests.
+     * {@code BROKER_NOT_READY} is thrown before the metadata is loaded, and ends the stream at shutdown.
      *
      * @param memory the account for the records, which the listener closes when it holds no more responses
      * @param backlog accounts for the commit results that the client has not read
@@ -60,11 +66,15 @@ public final class ConsumeApi {
         return streams.size();
     }
 
-    /** Fails all current and future streams with a retriable error. The stage completes when they have left. */
+    /**
+     * Fails all current and future streams with {@code BROKER_NOT_READY}. The stage completes when their members have
+     * left their groups, or after 2 seconds.
+     */
     public CompletionStage<Void> stop() {
         return streams.stop().completeOnTimeout(null, STOP_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
+    /** Returns the limit on open streams. */
     public Capacity capacity() {
         return streams.capacity();
     }

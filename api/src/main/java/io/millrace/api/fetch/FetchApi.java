@@ -59,7 +59,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The implementation of all reads: single-partition and multi-partition fetches, subscriptions and offset lookups. */
+/**
+ * The implementation of all reads: single-partition and multi-partition fetches, subscriptions and offset lookups.
+ *
+ * <p>Reading records requires {@code READ} on the topic. The caller's fetch quota causes no error. It delays a read,
+ * which may then return no records.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed
+ * field or an invalid filter causes {@code INVALID_REQUEST}. A partition can fail with {@code UNKNOWN_TOPIC},
+ * {@code UNKNOWN_PARTITION}, {@code OFFSET_OUT_OF_RANGE}, {@code NO_LEADER}, {@code REPLICA_FAILED}, {@code OVERLOADED}
+ * or {@code REQUEST_TIMED_OUT}. If its records are in the object store, it can also fail with
+ * {@code REMOTE_STORAGE_UNAVAILABLE} or {@code REMOTE_OBJECT_DAMAGED}. In a multi-partition fetch or a subscription, a
+ * partition's error or denial becomes part of the response.
+ */
 public final class FetchApi {
     /** How long a multi-partition fetch waits for slow partitions before it continues without them. */
     private static final long SLOW_PARTITION_TIMEOUT_MILLIS = 100;
@@ -155,12 +167,15 @@ public final class FetchApi {
         return filters.usage();
     }
 
-    /** Fetches once. The response is charged to the context's account until that is closed. */
+    /** Like {@link #fetchReserved}, but the response is charged to the context's account until that is closed. */
     public CompletionStage<FetchResponse> fetch(FetchRequest request, ReadContext context) {
         return fetchReserved(request, context).thenApply(OutboundResponse::message);
     }
 
-    /** Fetches once. The response is charged to the context's account until its {@code onSent} is called. */
+    /**
+     * Fetches from one or several partitions, and waits for up to {@code max_wait_millis} if there are too few records.
+     * The response is charged to the context's account until its {@code onSent} is called.
+     */
     public CompletionStage<OutboundResponse<FetchResponse>> fetchReserved(FetchRequest request, ReadContext context) {
         Map<String, ApiError> denied = authorize(request, context.caller());
         ReadLimits limits = ReadLimits.of(request, bytesMax);
@@ -441,8 +456,9 @@ public final class FetchApi {
     }
 
     /**
-     * Streams the records of partitions. Each read is authorized. The caller must run the source once. The context is
-     * closed when the stream ends.
+     * Streams the records of partitions. Each read is authorized. A partition reports a temporary error and retries,
+     * and ends after any other error. Throws {@code OVERLOADED} if too many partitions are subscribed. The caller must
+     * run the source once. The context is closed when the stream ends.
      */
     public Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, ReadContext context) {
         topics.metadata(); // throws if this broker is not ready
@@ -498,6 +514,10 @@ public final class FetchApi {
         };
     }
 
+    /**
+     * Returns a partition's log start offset, high watermark and last stable offset. With a timestamp in milliseconds
+     * since the epoch, it also returns the first record at or after that time. Requires {@code DESCRIBE} on the topic.
+     */
     public CompletionStage<ListOffsetsResponse> listOffsets(ListOffsetsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(request.getTopic()));
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
@@ -533,6 +553,7 @@ public final class FetchApi {
         };
     }
 
+    /** Returns the limit on subscribed partitions. */
     public Capacity capacity() {
         return subscriptions;
     }

@@ -30,9 +30,12 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reads of clients that find leaders themselves. A partition fails with NO_LEADER unless this broker leads it, in
- * the epoch that the client expects. A fetch can also allow in-sync followers. Results are in request order, with an
- * error per partition. Thread-safe.
+ * The reads of clients that find leaders themselves. A partition fails with {@code NO_LEADER} unless this broker leads
+ * it, in the epoch that the client expects. A fetch can also allow in-sync followers. Results are in request order,
+ * with an error per partition. Thread-safe.
+ *
+ * <p>A partition can also fail with {@code NOT_AUTHORIZED}, or with the errors that {@link FetchApi} lists for a
+ * partition. A whole call can fail with {@code SESSION_EXPIRED}.
  */
 public final class LeaderReadApi {
     /** A partition, and the leader epoch that the client expects, or -1 for any. */
@@ -157,6 +160,7 @@ public final class LeaderReadApi {
                 OptionalInt.of(replicas.leaders().broker()), partitionBytesMax, errors, executor);
     }
 
+    /** Returns the limit on the partitions of all fetch sessions. */
     public Capacity capacity() {
         return sessionPartitions;
     }
@@ -167,8 +171,10 @@ public final class LeaderReadApi {
     }
 
     /**
-     * Fetches from any number of partitions. The response is charged to the context's account until its {@code onSent}
-     * is called.
+     * Fetches from the partitions of a session. Requires {@code READ} on each topic. The whole call fails with
+     * {@code BROKER_NOT_READY}, or with {@code OVERLOADED} if there is no response memory. While the object store is
+     * unavailable, a partition returns no records instead of an error. The response is charged to the context's account
+     * until its {@code onSent} is called.
      */
     public CompletionStage<OutboundResponse<Fetched>> fetch(
             FetchSession session, Options options, ReadContext context) {
@@ -265,7 +271,7 @@ public final class LeaderReadApi {
                 .orElse(-1L);
     }
 
-    /** Looks up offsets in any number of partitions. */
+    /** Looks up offsets in any number of partitions. Requires {@code DESCRIBE} on each topic. */
     public CompletionStage<List<Found>> findOffsets(List<Lookup> lookups, RequestContext caller, ReadContext context) {
         Map<String, ApiError> denied =
                 access.deniedTopics(caller, Operation.DESCRIBE, lookups.stream().map(lookup -> lookup.source()

@@ -43,8 +43,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The operations of the classic group protocol, and the discovery and description of groups for clients that connect
- * to the coordinators themselves. A broker that is not the coordinator forwards the request. Thread-safe.
+ * The operations of the classic group protocol, and the discovery and description of groups for clients that connect to
+ * the coordinators themselves. A broker that is not the coordinator forwards the request. Thread-safe.
+ *
+ * <p>Any operation can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A
+ * malformed field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class ClassicGroupApi {
     private static final int PROTOCOLS_MAX = 32;
@@ -106,7 +111,11 @@ public final class ClassicGroupApi {
         this.settings = settings;
     }
 
-    /** Returns the group's coordinator. The first call in a cluster creates the topic {@code __groups}. */
+    /**
+     * Returns the group's coordinator. The first call in a cluster creates the topic {@code __groups}. Requires
+     * {@code DESCRIBE} on the group. Fails with {@code COORDINATOR_UNAVAILABLE} also if the coordinator lacks the
+     * caller's listener.
+     */
     public CompletionStage<CoordinatorAddress> findCoordinator(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         return coordinator(group, context);
@@ -137,7 +146,14 @@ public final class ClassicGroupApi {
         return printable.toString();
     }
 
-    /** Sends a member's request to the coordinator. The response to a join or sync may take minutes. */
+    /**
+     * Sends a member's request to the coordinator. The response to a join or sync may take minutes. Requires
+     * {@code READ} on the group.
+     *
+     * <p>The errors of the classic protocol, such as a rebalance in progress, are part of the reply. The call itself
+     * fails with {@code TOO_MANY_GROUPS}, {@code MESSAGE_TOO_LARGE} for too much metadata or too large an assignment,
+     * or {@code NOT_AUTHORIZED} if the member belongs to another principal.
+     */
     public CompletionStage<ClassicReply> send(String group, ClassicCommand command, RequestContext context) {
         access.require(context, Operation.READ, Resource.group(group));
         checkGroup(group);
@@ -228,7 +244,10 @@ public final class ClassicGroupApi {
         }
     }
 
-    /** Returns the groups that this broker coordinates. DESCRIBE on the cluster shows all of them, as in Kafka. */
+    /**
+     * Lists the groups that this broker coordinates and on which the caller has {@code DESCRIBE}. As in Kafka,
+     * {@code DESCRIBE} on the cluster shows all of them.
+     */
     public CompletionStage<List<GroupOverview>> listLocal(RequestContext context) {
         boolean seesAll = access.allows(context, Operation.DESCRIBE, Resource.CLUSTER);
         return groups.list(leaders::isLedHere, timeouts.timeoutMillis(context)).thenApply(all -> all.stream()
@@ -245,7 +264,11 @@ public final class ClassicGroupApi {
                 group.hasClassic() ? Optional.of(group.getClassic().getPhase()) : Optional.empty());
     }
 
-    /** Describes a classic or Millrace group. As in Kafka, a group with KIP-848 members is unknown. */
+    /**
+     * Describes a classic or Millrace group. Requires {@code DESCRIBE} on the group, and for a Millrace group also on
+     * its topics. Fails with {@code UNKNOWN_GROUP} if the group does not exist or, as in Kafka, if it has KIP-848
+     * members.
+     */
     public CompletionStage<ClassicGroupMetadata> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkGroupOrEmpty(group);

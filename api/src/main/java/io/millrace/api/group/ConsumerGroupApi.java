@@ -17,7 +17,6 @@ import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.node.config.BrokerSettings;
-import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
@@ -38,9 +37,13 @@ import java.util.concurrent.CompletionStage;
 /**
  * The operations of Kafka's consumer protocol (KIP-848), in which the broker sets the timeouts and a heartbeat contains
  * only what has changed. Thread-safe.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed
+ * field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class ConsumerGroupApi {
-    /** The field of the {@link ApiError.InvalidRequest} for a group whose members use another protocol. */
+    /** The field that an {@code INVALID_REQUEST} error names if the group's members use another protocol. */
     public static final String PROTOCOL_FIELD = GroupMessages.PROTOCOL_FIELD;
 
     public static final String SESSION_TIMEOUT = "consumer.session.timeout.ms";
@@ -115,6 +118,15 @@ public final class ConsumerGroupApi {
         this.settings = settings;
     }
 
+    /**
+     * Joins a group with epoch 0, or renews a member's session and advances its assignment. Requires {@code READ} on
+     * the group, and {@code DESCRIBE} on the subscribed and assigned topics.
+     *
+     * <p>Fails with {@code UNKNOWN_MEMBER}, {@code FENCED_MEMBER_EPOCH}, {@code INSTANCE_ID_IN_USE},
+     * {@code GROUP_FULL}, {@code TOO_MANY_GROUPS}, or {@code POLICY_VIOLATION} if the member exceeds its principal's
+     * fair share. An unknown assignor, an invalid pattern and a group with an incompatible protocol cause
+     * {@code INVALID_REQUEST}.
+     */
     public CompletionStage<Renewal> heartbeat(Heartbeat request, RequestContext context) {
         access.require(context, Operation.READ, Resource.group(request.group()));
         access.requireTopics(context, Operation.DESCRIBE, request.topics().orElse(List.of()).stream());
@@ -183,7 +195,8 @@ public final class ConsumerGroupApi {
     }
 
     /**
-     * Removes a member. Succeeds if the member is unknown.
+     * Removes a member. Succeeds if the member is unknown. Requires {@code READ} on the group. Fails with
+     * {@code UNKNOWN_MEMBER} if the member belongs to another principal.
      *
      * @param temporarily whether a static member keeps its target assignment until its session expires
      */
@@ -199,7 +212,10 @@ public final class ConsumerGroupApi {
                 .ask(GroupCommand.newBuilder().setLeave(leave).build(), timeout(context));
     }
 
-    /** Describes a group. Returns empty if it is a classic group. */
+    /**
+     * Describes a group, or returns empty if it is a classic group. Requires {@code DESCRIBE} on the group and on all
+     * of its topics. Fails with {@code UNKNOWN_GROUP}.
+     */
     public CompletionStage<Optional<ConsumerGroupState>> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkGroup(group);
@@ -220,7 +236,10 @@ public final class ConsumerGroupApi {
                 });
     }
 
-    /** Returns the timeouts of a group, which need not exist. */
+    /**
+     * Returns the timeouts of a group, which need not exist. Requires {@code DESCRIBE} or {@code DESCRIBE_CONFIGS} on
+     * the group.
+     */
     public CompletionStage<List<TimeoutSetting>> describeTimeouts(String group, RequestContext context) {
         if (!access.allows(context, Operation.DESCRIBE, Resource.group(group))) {
             access.require(context, Operation.DESCRIBE_CONFIGS, Resource.group(group));
@@ -237,7 +256,13 @@ public final class ConsumerGroupApi {
                                 defaults().getHeartbeatMillis())));
     }
 
-    /** Sets overrides by name, and creates the group if necessary. 0 removes an override. */
+    /**
+     * Overrides a group's timeouts, and creates the group if necessary. Requires {@code ALTER_CONFIGS} on the group.
+     * Fails with {@code TOO_MANY_GROUPS}, or with {@code INVALID_REQUEST} unless the heartbeat interval is below the
+     * session timeout.
+     *
+     * @param millis the values for {@link #SESSION_TIMEOUT} and {@link #HEARTBEAT_INTERVAL}; 0 removes an override
+     */
     public CompletionStage<?> alterTimeouts(
             String group, Map<String, Long> millis, boolean validateOnly, RequestContext context) {
         access.require(context, Operation.ALTER_CONFIGS, Resource.group(group));

@@ -72,8 +72,12 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * The operations on consumer groups and their offsets. They validate requests and forward them to the
- * coordinators.
+ * The operations on consumer groups and their offsets. They validate requests and forward them to the coordinators.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed
+ * field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ * If the caller has no deadline, such a request times out after 10 seconds, plus the wait of a heartbeat.
  */
 public final class GroupApi {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -107,11 +111,21 @@ public final class GroupApi {
 
     // Members.
 
-    /** Throws NOT_AUTHORIZED unless the caller may be a member of the group, with a subscription to these topics. */
+    /** Throws {@code NOT_AUTHORIZED} unless the caller has {@code READ} on the group and on these topics. */
     public void authorizeMember(String group, List<String> subscribed, RequestContext context) {
         groupAccess.requireMember(context, group, subscribed);
     }
 
+    /**
+     * Joins a group with epoch 0, or renews a member's session, and returns the member's assignment. If nothing has
+     * changed, the response waits for up to {@code max_wait_millis}. Requires {@code READ} on the group and on the
+     * subscribed and assigned topics.
+     *
+     * <p>Fails with {@code UNKNOWN_MEMBER}, {@code FENCED_MEMBER_EPOCH}, {@code INSTANCE_ID_IN_USE},
+     * {@code GROUP_FULL}, {@code TOO_MANY_GROUPS}, {@code INVALID_TOPIC_NAME}, {@code MESSAGE_TOO_LARGE},
+     * {@code POLICY_VIOLATION} if the member exceeds its principal's fair share, or {@code INVALID_REQUEST} if the
+     * group's members use another protocol.
+     */
     public CompletionStage<HeartbeatResponse> heartbeat(HeartbeatRequest request, RequestContext context) {
         authorizeMember(request.getGroup(), request.getSubscription().getTopicsList(), context);
         checkGroup(request.getGroup());
@@ -141,12 +155,20 @@ public final class GroupApi {
                 });
     }
 
+    /**
+     * Removes a member from its group. Succeeds if the member is unknown. Requires {@code READ} on the group. Fails
+     * with {@code UNKNOWN_MEMBER} if the member belongs to another principal, unless the caller has {@code ALTER} on
+     * the cluster.
+     */
     public CompletionStage<LeaveGroupResponse> leaveGroup(LeaveGroupRequest request, RequestContext context) {
         access.require(context, Operation.READ, Resource.group(request.getGroup()));
         return leave(request, groupAccess.remover(context), context);
     }
 
-    /** Removes a member that the broker runs for the caller. It must leave even if the caller has lost its rights. */
+    /**
+     * Like {@link #leaveGroup}, without authorization. It is for a member that the broker runs for the caller, which
+     * must leave even if the caller has lost its permissions.
+     */
     public CompletionStage<LeaveGroupResponse> leaveUnchecked(LeaveGroupRequest request, RequestContext context) {
         return leave(request, access.owner(context), context);
     }
@@ -165,6 +187,20 @@ public final class GroupApi {
 
     // Offsets.
 
+    /**
+     * Commits the offsets of 1 to 10,000 partitions. Requires {@code READ} on the group and on each topic. A commit in
+     * a transaction also requires {@code WRITE} on the transactional id.
+     *
+     * <p>A single partition fails with {@code NOT_AUTHORIZED}, {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION},
+     * {@code PARTITION_NOT_OWNED}, {@code OFFSET_BEYOND_LOG_END}, or an error such as {@code NO_LEADER} if its offset
+     * cannot be validated. In a transaction, such an error fails the whole request, and so do the errors of adding the
+     * group to the transaction.
+     *
+     * <p>The request fails with {@code UNKNOWN_MEMBER}, {@code FENCED_MEMBER_EPOCH}, {@code MESSAGE_TOO_LARGE}, or
+     * {@code POLICY_VIOLATION} if the offsets exceed a fair share. Without a member id, it can fail with
+     * {@code GROUP_NOT_EMPTY}, {@code TOO_MANY_GROUPS}, or {@code UNSTABLE_OFFSETS} if it may rewind an offset that an
+     * open transaction has written.
+     */
     public CompletionStage<CommitOffsetsResponse> commitOffsets(CommitOffsetsRequest request, RequestContext context) {
         if (request.hasTransaction()) {
             transactions.authorize(claimOf(request.getTransaction()), context);
@@ -274,6 +310,14 @@ public final class GroupApi {
         }
     }
 
+    /**
+     * Returns a group's committed offsets. An unknown group has none. Requires {@code DESCRIBE} on the group and on the
+     * requested topics. A request without partitions covers all topics that the caller may describe.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code UNKNOWN_MEMBER},
+     * {@code FENCED_MEMBER_EPOCH} for a Kafka consumer's id, or {@code UNSTABLE_OFFSETS} if the request requires stable
+     * offsets and an open transaction has written one.
+     */
     public CompletionStage<FetchOffsetsResponse> fetchOffsets(FetchOffsetsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(request.getGroup()));
         access.requireTopics(
@@ -312,11 +356,22 @@ public final class GroupApi {
                 });
     }
 
+    /**
+     * Moves the committed offsets of a group without members, and creates the group if necessary. A dry run only
+     * returns the new offsets. Requires {@code READ} on the group and on the requested topics.
+     *
+     * <p>Fails like {@link #planReset}, or with {@code GROUP_NOT_EMPTY}, {@code TOO_MANY_GROUPS},
+     * {@code POLICY_VIOLATION} if the offsets exceed a fair share, or {@code UNSTABLE_OFFSETS} if an open transaction
+     * has written one of them.
+     */
     public CompletionStage<ResetOffsetsResponse> resetOffsets(ResetOffsetsRequest request, RequestContext context) {
         return runReset(request, context, "reset-offsets", () -> reset(request, context));
     }
 
-    /** Authorizes and runs the reset of a consumer group or a share group. It is audited unless it is a dry run. */
+    /**
+     * Authorizes and runs the reset of a consumer group or a share group. Requires {@code READ} on the group and on the
+     * requested topics. The reset is audited unless it is a dry run.
+     */
     public CompletionStage<ResetOffsetsResponse> runReset(
             ResetOffsetsRequest request,
             RequestContext context,
@@ -334,7 +389,11 @@ public final class GroupApi {
                 .build());
     }
 
-    /** Selects the partitions of an authorized reset, and looks up their new offsets. */
+    /**
+     * Selects the partitions of an authorized reset, and looks up their new offsets. Fails with {@code UNKNOWN_TOPIC},
+     * {@code UNKNOWN_PARTITION}, {@code NO_LEADER} or {@code REPLICA_FAILED}. A lookup by timestamp can also fail with
+     * {@code REMOTE_STORAGE_UNAVAILABLE} or {@code REMOTE_OBJECT_DAMAGED}.
+     */
     public CompletionStage<List<GroupCoordinatorClient.Reset>> planReset(
             ResetOffsetsRequest request, List<Long> topicIds, Map<PartitionKey, Long> before, RequestContext context) {
         List<PartitionTarget> consumed = topicIds.stream()
@@ -400,7 +459,10 @@ public final class GroupApi {
 
     // Administration.
 
-    /** Returns the groups that the caller may describe, in the order of their names. */
+    /**
+     * Lists the groups on which the caller has {@code DESCRIBE}, in name order. Fails if any coordinator is
+     * unavailable.
+     */
     public CompletionStage<ListGroupsResponse> listGroups(ListGroupsRequest request, RequestContext context) {
         topics.metadata(); // throws if this broker is not ready
         return groups.list(partition -> true, timeout(context)).thenApply(all -> ListGroupsResponse.newBuilder()
@@ -412,13 +474,18 @@ public final class GroupApi {
                 .build());
     }
 
+    /** Returns the result of {@link #describe} as a protobuf response. */
     public CompletionStage<DescribeGroupResponse> describeGroup(DescribeGroupRequest request, RequestContext context) {
         return describe(request.getGroup(), context)
                 .thenApply(description ->
                         GroupConversions.description(description, groups.coordinatorPartition(request.getGroup())));
     }
 
-    /** Describes a group. As in Kafka, the caller must also be allowed to describe its topics. */
+    /**
+     * Returns a group's members, offsets and lag. A partition has no lag if its leader does not respond within 3
+     * seconds. As in Kafka, it requires {@code DESCRIBE} on the group and on all of its topics. Fails with
+     * {@code UNKNOWN_GROUP}.
+     */
     public CompletionStage<GroupCoordinatorClient.Description> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkGroupOrEmpty(group);
@@ -430,6 +497,10 @@ public final class GroupApi {
                 });
     }
 
+    /**
+     * Deletes a group and its offsets. Requires {@code DELETE} on the group. Fails with {@code UNKNOWN_GROUP},
+     * {@code GROUP_NOT_EMPTY}, or {@code UNSTABLE_OFFSETS} if an open transaction has written offsets of the group.
+     */
     public CompletionStage<DeleteGroupResponse> deleteGroup(DeleteGroupRequest request, RequestContext context) {
         Resource group = Resource.group(request.getGroup());
         return access.change(

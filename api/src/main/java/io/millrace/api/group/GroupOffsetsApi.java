@@ -44,6 +44,11 @@ import java.util.stream.Stream;
 /**
  * The operations on committed offsets with Kafka's semantics. They use the same offsets as {@link GroupApi}. Each
  * partition has its own result, and a commit may rewind an offset or lie beyond the end of the log. Thread-safe.
+ *
+ * <p>A single partition can fail with {@code NOT_AUTHORIZED}, {@code UNKNOWN_TOPIC} or {@code UNKNOWN_PARTITION}. A
+ * whole call can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed
+ * field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class GroupOffsetsApi {
     private static final int PARTITIONS_MAX = 50_000;
@@ -115,7 +120,14 @@ public final class GroupOffsetsApi {
     }
 
     /**
-     * Commits offsets.
+     * Commits offsets. Requires {@code READ} on the group and on each topic. A commit in a transaction also requires
+     * {@code WRITE} on the transactional id.
+     *
+     * <p>A partition whose metadata is too long fails with {@code MESSAGE_TOO_LARGE}. The call fails with
+     * {@code UNKNOWN_GROUP}, {@code UNKNOWN_MEMBER}, {@code FENCED_MEMBER_EPOCH}, {@code GROUP_NOT_EMPTY},
+     * {@code TOO_MANY_GROUPS}, {@code MESSAGE_TOO_LARGE}, or {@code POLICY_VIOLATION} if the offsets exceed a fair
+     * share. In a transaction, it can also fail with the errors of that transaction, such as {@code PRODUCER_FENCED} or
+     * {@code INVALID_TRANSACTION_STATE}.
      *
      * @param generation the member's generation or epoch; negative for a standalone commit to a group without members
      * @param transaction the transaction that the offsets belong to, if any
@@ -184,11 +196,13 @@ public final class GroupOffsetsApi {
     }
 
     /**
-     * Fetches committed offsets.
+     * Fetches committed offsets. An unknown group has none. Requires {@code DESCRIBE} on the group and on each topic.
+     * With a member id, the call can fail with {@code UNKNOWN_MEMBER} or {@code FENCED_MEMBER_EPOCH}.
      *
      * @param memberId empty unless the caller is a member of a group with server-side assignment
      * @param partitions empty for all committed offsets in the topics that the caller may describe
-     * @param requireStable whether a partition for which an open transaction has an offset gets an error (KIP-447)
+     * @param requireStable whether a partition fails with {@code UNSTABLE_OFFSETS} if an open transaction has an offset
+     *     for it (KIP-447)
      */
     public CompletionStage<List<FetchedPosition>> fetch(
             String group,
@@ -268,7 +282,11 @@ public final class GroupOffsetsApi {
         return positions;
     }
 
-    /** Deletes offsets, and returns the errors. GROUP_NOT_EMPTY means that a member subscribes to the topic. */
+    /**
+     * Deletes offsets, and returns the errors of single partitions. There, {@code GROUP_NOT_EMPTY} means that a member
+     * subscribes to the topic. Requires {@code DELETE} on the group and {@code READ} on each topic. The call fails with
+     * {@code UNKNOWN_GROUP}, or with {@code GROUP_NOT_EMPTY} if the subscriptions of a classic group are not known.
+     */
     public CompletionStage<Map<PartitionRef, ApiError>> delete(
             String group, List<PartitionRef> partitions, RequestContext context) {
         Map<String, ?> details = Map.of("partitions", partitions.size());

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
 
-/** The checks of the fields of group requests. Each method throws an {@code ApiException} for an invalid value. */
+/** The checks of the fields of group requests. Unless it states otherwise, a check throws {@code INVALID_REQUEST}. */
 public final class GroupRequestValidator {
     private static final int NAME_LENGTH_MAX = 249;
     private static final int GROUP_BYTES_MAX = 1_024;
@@ -50,6 +50,7 @@ public final class GroupRequestValidator {
                         : Optional.of(GroupConversions.subscriber(context)));
     }
 
+    /** Checks that a subscription has at most 1,000 topics. Throws {@code INVALID_TOPIC_NAME} for an invalid name. */
     public static void checkTopics(List<String> topics) {
         check(
                 topics.size() <= TOPICS_MAX,
@@ -95,11 +96,13 @@ public final class GroupRequestValidator {
         return !id.isEmpty() && id.length() <= NAME_LENGTH_MAX;
     }
 
+    /** Checks that a name has 1 to 249 characters, and no control characters. */
     public static void checkName(String field, String name) {
         check(!name.isEmpty(), field, "must not be empty");
         checkOptional(field, name);
     }
 
+    /** Like {@link #checkName}, but the name may be empty. */
     public static void checkOptional(String field, String name) {
         check(name.length() <= NAME_LENGTH_MAX, field, "must have at most " + NAME_LENGTH_MAX + " characters");
         check(name.chars().noneMatch(Character::isISOControl), field, "must not contain control characters");

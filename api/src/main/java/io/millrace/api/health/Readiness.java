@@ -63,7 +63,7 @@ public final class Readiness {
     /**
      * Checks that a condition is met.
      *
-     * @throws ApiException if it is not; the error lists all unmet conditions
+     * @throws ApiException {@code BROKER_NOT_READY} if it is not; the error lists all unmet conditions
      */
     public void require(Condition condition) {
         if (!met.contains(condition)) {

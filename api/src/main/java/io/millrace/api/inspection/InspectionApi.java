@@ -78,6 +78,11 @@ import java.util.stream.Stream;
 /**
  * The read-only operations that show operators the state of the cluster and of this broker. Most data comes from the
  * local metadata.
+ *
+ * <p>Unless a method states otherwise, it requires {@code DESCRIBE} on the cluster. Any method can fail with
+ * {@code NOT_AUTHORIZED} or {@code SESSION_EXPIRED}, and one that needs the metadata also with
+ * {@code BROKER_NOT_READY}. A method that queries replicas waits 2 seconds for them, and fails with {@code OVERLOADED}
+ * if too many replicas are being inspected. A replica that does not respond causes no error.
  */
 public final class InspectionApi {
     /** The timeout for querying other brokers, so that one that is down cannot block the response. */
@@ -114,7 +119,10 @@ public final class InspectionApi {
         this.sources = sources;
     }
 
-    /** Returns this broker's metrics in the Prometheus text format. */
+    /**
+     * Returns this broker's metrics in the Prometheus text format, without those of resources that the caller may not
+     * describe.
+     */
     public String metrics(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         String all = sources.metrics().get();
@@ -123,6 +131,7 @@ public final class InspectionApi {
                 : MetricsFilter.apply(all, resource -> access.allows(context, Operation.DESCRIBE, resource));
     }
 
+    /** Runs a health check of this broker. The report names only the topics that the caller may describe. */
     public CompletionStage<HealthReport> health(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return sources.health().check().thenApply(report -> report.withTopics(access.visibleTopics(context)));
@@ -159,12 +168,14 @@ public final class InspectionApi {
                 visible.test(lag.topic()) && access.allows(context, Operation.DESCRIBE, Resource.group(lag.group()));
     }
 
+    /** Returns this broker's effective settings and their origins. Requires {@code DESCRIBE_CONFIGS} on the cluster. */
     public Configuration configuration(RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
         BrokerSettings now = sources.settings().get();
         return new Configuration(now.brokerId(), ConfiguredValue.allOf(now.akka()));
     }
 
+    /** Returns the registered brokers, with their addresses, states and replica counts. */
     public Brokers brokers(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata metadata = metadata();
@@ -189,6 +200,7 @@ public final class InspectionApi {
                         .toList());
     }
 
+    /** Returns the members of the metadata quorum with their roles, and the configured size of the quorum. */
     public Voters voters(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return new Voters(
@@ -199,6 +211,7 @@ public final class InspectionApi {
                 sources.settings().get().reassignments().quorumSize());
     }
 
+    /** Returns the state of this broker's disk, with its free space and its reserve in bytes. */
     public Disk disk(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         DiskReport.State state = sources.disk().state();
@@ -208,6 +221,10 @@ public final class InspectionApi {
                 sources.settings().get().diskReserve().bytes());
     }
 
+    /**
+     * Returns the topics on which the caller has {@code DESCRIBE}, including internal ones. Requires no other
+     * permission.
+     */
     public Topics topics(RequestContext context) {
         return new Topics(metadata().topics().values().stream()
                 .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
@@ -215,11 +232,18 @@ public final class InspectionApi {
                 .toList());
     }
 
+    /**
+     * Returns a topic's settings, replicas and leaders. Requires only {@code DESCRIBE} on the topic. Fails with
+     * {@code UNKNOWN_TOPIC}.
+     */
     public Topic topic(String name, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(name));
         return toResponse(find(name));
     }
 
+    /**
+     * Lists consumer groups, with the permissions and errors of {@link GroupApi#listGroups} and a timeout of 2 seconds.
+     */
     public CompletionStage<GroupList> groups(RequestContext context) {
         return groups.listGroups(ListGroupsRequest.getDefaultInstance(), context.withTimeoutMillis(TIMEOUT.toMillis()))
                 .thenApply(listed -> new GroupList(listed.getGroupsList().stream()
@@ -232,6 +256,10 @@ public final class InspectionApi {
                         .toList()));
     }
 
+    /**
+     * Describes a consumer group, with the permissions and errors of {@link GroupApi#describe} and a timeout of 2
+     * seconds.
+     */
     public CompletionStage<GroupPage> group(String name, RequestContext context) {
         return groups.describe(name, context.withTimeoutMillis(TIMEOUT.toMillis()))
                 .thenApply(description ->
@@ -277,6 +305,11 @@ public final class InspectionApi {
                 .toList();
     }
 
+    /**
+     * Returns the controller's state and the reassignments in progress. Its decisions and other free text are included
+     * only if the caller has {@code ALTER} on the cluster. Fails with {@code CONTROLLER_UNAVAILABLE} if the controller
+     * does not respond within 2 seconds.
+     */
     public CompletionStage<ControllerPage> controller(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata metadata = sources.metadata().get();
@@ -326,6 +359,10 @@ public final class InspectionApi {
         });
     }
 
+    /**
+     * Returns the Raft status that each replica of a partition reports. Requires only {@code DESCRIBE} on the topic.
+     * Fails with {@code UNKNOWN_TOPIC} or {@code UNKNOWN_PARTITION}.
+     */
     public CompletionStage<PartitionPage> partition(String name, int number, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(name));
         TopicMetadata topic = find(name);
@@ -347,6 +384,10 @@ public final class InspectionApi {
                 .toList();
     }
 
+    /**
+     * Returns the size in bytes of a topic's replicas, in total and by broker. Requires only {@code DESCRIBE} on the
+     * topic. Fails with {@code UNKNOWN_TOPIC}.
+     */
     public CompletionStage<TopicDisk> diskOf(String name, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.topic(name));
         TopicMetadata topic = find(name);

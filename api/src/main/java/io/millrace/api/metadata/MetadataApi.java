@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The brokers, topics and leaders, for clients that route their own requests. It responds from local state.
  * Thread-safe.
+ *
+ * <p>Every method except {@link #awaitElection(BooleanSupplier)} throws {@code BROKER_NOT_READY} until this broker has
+ * loaded the metadata. A method that checks permissions can also throw {@code SESSION_EXPIRED}.
  */
 public final class MetadataApi {
     /** A partition that has had no leader for longer than this is offline, and waiting for it would be useless. */
@@ -80,11 +83,7 @@ public final class MetadataApi {
         this.executor = executor;
     }
 
-    /**
-     * Returns the cluster, which every authenticated caller may see.
-     *
-     * @throws io.millrace.node.error.ApiException if this broker is not ready
-     */
+    /** Returns the cluster, which every authenticated caller may see. */
     public Cluster cluster(RequestContext caller) {
         ClusterMetadata known = topics.metadata();
         Set<Integer> live = liveBrokers(known);
@@ -126,9 +125,8 @@ public final class MetadataApi {
     }
 
     /**
-     * Returns a topic, or empty if it does not exist.
-     *
-     * @throws io.millrace.node.error.ApiException NOT_AUTHORIZED if the caller may not describe it
+     * Returns a topic, or empty if it does not exist. Throws {@code NOT_AUTHORIZED} without {@code DESCRIBE} on the
+     * topic.
      */
     public Optional<TopicInfo> topic(String name, RequestContext caller) {
         access.require(caller, Operation.DESCRIBE, Resource.topic(name));

@@ -26,21 +26,13 @@ public final class TopicLookup {
         this.readiness = readiness;
     }
 
-    /**
-     * Returns the cluster metadata.
-     *
-     * @throws io.millrace.node.error.ApiException if this broker has not loaded it yet
-     */
+    /** Returns the cluster metadata. Throws {@code BROKER_NOT_READY} if this broker has not loaded it yet. */
     public ClusterMetadata metadata() {
         readiness.require(Readiness.Condition.METADATA);
         return metadata.get();
     }
 
-    /**
-     * Returns the topic with this name.
-     *
-     * @throws io.millrace.node.error.ApiException if it does not exist
-     */
+    /** Returns the topic with this name. Throws {@code UNKNOWN_TOPIC} or {@code BROKER_NOT_READY}. */
     public TopicMetadata topic(String name) {
         return metadata().topic(name).orElseThrow(() -> new ApiError.UnknownTopic(shortened(name)).asException());
     }
@@ -64,11 +56,7 @@ public final class TopicLookup {
         return name.length() > TopicName.LENGTH_MAX ? name.substring(0, TopicName.LENGTH_MAX) + "..." : name;
     }
 
-    /**
-     * Returns a partition of the topic.
-     *
-     * @throws io.millrace.node.error.ApiException if the topic has no such partition
-     */
+    /** Returns a partition of the topic. Throws {@code UNKNOWN_PARTITION} if the topic has no such partition. */
     public PartitionTarget partition(TopicMetadata topic, int partition) {
         if (!topic.hasPartition(partition)) {
             throw new ApiError.UnknownPartition(topic.name(), partition, topic.partitionCount()).asException();
@@ -76,7 +64,10 @@ public final class TopicLookup {
         return new PartitionTarget(topic.name(), topic.id(), partition);
     }
 
-    /** Like {@link #topic}, for a client's read. The scheduler's payloads would bypass the ACLs of their topics. */
+    /**
+     * Like {@link #topic}, for a client's read. Throws {@code INVALID_REQUEST} for the scheduler's payload topic,
+     * because reading it would bypass the ACLs of the topics that its messages are meant for.
+     */
     public TopicMetadata readableTopic(String name) {
         if (name.equals(TopicName.SCHEDULER_PAYLOADS)) {
             throw new ApiError.InvalidRequest("topic", "clients cannot read the internal topic " + name).asException();

@@ -48,7 +48,28 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The operations that write records. */
+/**
+ * The operations that write records.
+ *
+ * <p>A write requires {@code WRITE} on the topic, and in a transaction also on the transactional id. An import that
+ * preserves offsets also requires {@code ALTER} and {@code ALTER_CONFIGS} on the topic. Any method can fail with
+ * {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}.
+ *
+ * <p>An invalid write fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code EMPTY_BATCH},
+ * {@code MESSAGE_TOO_LARGE}, {@code CORRUPT_BATCH}, {@code COMPRESSION_NOT_ALLOWED} or {@code INVALID_REQUEST}, which
+ * includes a failed schema validation. In the mode {@code PARTIAL}, the error of a single message becomes part of the
+ * response instead.
+ *
+ * <p>A valid write can fail with {@code NO_LEADER}, {@code REPLICA_FAILED}, {@code NOT_ENOUGH_REPLICAS},
+ * {@code DISK_FULL}, {@code OVERLOADED}, {@code QUOTA_EXCEEDED}, {@code REQUEST_TIMED_OUT}, or
+ * {@code COORDINATOR_UNAVAILABLE} if it needs the schema registry or a transaction coordinator. After
+ * {@code OUTCOME_UNKNOWN}, the records may have been written.
+ *
+ * <p>An idempotent batch can also fail with {@code UNKNOWN_PRODUCER}, {@code PRODUCER_FENCED},
+ * {@code OUT_OF_ORDER_SEQUENCE} or {@code DUPLICATE_TOO_OLD}. A write in a transaction can also fail with
+ * {@code PRODUCER_FENCED}, {@code TRANSACTION_ABORTED}, {@code INVALID_TRANSACTION_STATE},
+ * {@code UNKNOWN_TRANSACTIONAL_ID}, {@code CONCURRENT_TRANSACTIONS} or {@code TRANSACTION_LIMIT_REACHED}.
+ */
 public final class ProduceApi {
     private static final long NOTHING_WRITTEN = -1;
     /**
@@ -126,7 +147,10 @@ public final class ProduceApi {
         return new WriteContext(caller, gateway.as(access.owner(caller), caller.listener()), pending, account);
     }
 
-    /** Writes one request. The response is charged to the context's account until that is closed. */
+    /**
+     * Writes one request to its partition's leader, on any broker, and completes when the records are committed. The
+     * response is charged to the context's account until that is closed.
+     */
     public CompletionStage<ProduceResponse> produce(ProduceRequest request, WriteContext context) {
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         return reservation.releaseOnFailure(() -> produce(
@@ -396,6 +420,11 @@ public final class ProduceApi {
         }
     }
 
+    /**
+     * Returns a new producer id for idempotent writes. Requires {@code IDEMPOTENT_WRITE} on the cluster, which
+     * {@code WRITE} on any topic implies. Fails with {@code CONTROLLER_UNAVAILABLE} if this broker has no ids left and
+     * cannot allocate more.
+     */
     public CompletionStage<InitProducerResponse> initProducer(InitProducerRequest request, RequestContext context) {
         access.require(context, Operation.IDEMPOTENT_WRITE, Resource.CLUSTER);
         topics.metadata(); // throws if this broker is not ready

@@ -38,6 +38,11 @@ public final class ExceptionMapper {
         this.errorListener = errorListener;
     }
 
+    /**
+     * Returns the error for the client, and reports its reason to the error listener. A malformed protobuf message
+     * becomes {@code INVALID_REQUEST}, and an unexpected exception becomes {@code INTERNAL_ERROR}. A cancellation
+     * becomes {@code REQUEST_TIMED_OUT}, and is not reported.
+     */
     public ApiError toApiError(Throwable thrown) {
         if (ApiException.unwrap(thrown) instanceof CancellationException) {
             return new ApiError
@@ -77,6 +82,7 @@ public final class ExceptionMapper {
         return incident.id();
     }
 
+    /** Returns the {@code INVALID_REQUEST} error for a request that cannot be parsed. */
     public static ApiError malformed(IOException thrown) {
         return new ApiError.InvalidRequest("message", "is not a valid protobuf message: " + thrown.getMessage());
     }

@@ -39,10 +39,16 @@ import java.util.concurrent.Executor;
 import java.util.stream.Stream;
 
 /**
- * The operations of {@code routes.proto}, which lists their errors. Thread-safe.
+ * The operations on routes ({@code routes.proto}), which copy records from one topic to another. Thread-safe.
  *
- * <p>A route has no ACLs of its own. A change needs the rights to copy the records by hand: READ on the source and
- * WRITE on the target. Its owner can always see, pause, resume and delete it, because its steps check these rights too.
+ * <p>A route has no ACLs of its own. A change requires the permissions to copy the records by hand: {@code READ} on the
+ * source and {@code WRITE} on the target. The owner can always describe, pause, resume and delete its route, because
+ * the route checks the owner's permissions whenever it copies records.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A method
+ * that names a missing route fails with {@code UNKNOWN_ROUTE} if the caller has {@code DESCRIBE} on the cluster, and
+ * otherwise with {@code NOT_AUTHORIZED}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class RouteApi {
     private final AccessControl access;
@@ -65,6 +71,13 @@ public final class RouteApi {
         this.executor = executor;
     }
 
+    /**
+     * Creates a route that the caller owns. Succeeds without a change if a route has the same name, topics and filter.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code ROUTE_ALREADY_EXISTS}, {@code POLICY_VIOLATION} for a cycle or too
+     * many routes or partitions, or {@code INVALID_REQUEST} for an invalid name, an invalid filter or an internal
+     * topic. The lookup of the start offsets can fail with {@code NO_LEADER} or {@code REPLICA_FAILED}.
+     */
     public CompletionStage<Route> createRoute(CreateRouteRequest request, RequestContext caller) {
         Resource target = Resource.topic(request.getTargetTopic());
         access.require(caller, Operation.READ, Resource.topic(request.getSourceTopic()));
@@ -78,7 +91,10 @@ public final class RouteApi {
                 .thenApply(RouteApi::toProto);
     }
 
-    /** Implements {@code BackupService.ImportRoute}. */
+    /**
+     * Creates a route from a backup, with its saved owner and offsets. Requires a super user. Fails like
+     * {@link #createRoute}, or with {@code UNKNOWN_PARTITION}.
+     */
     public CompletionStage<ImportStateResponse> importRoute(Route route, RequestContext caller) {
         return access.asSuperUser(caller, "import-route", Map.of("route", route.getName()), () -> {
             TopicMetadata source = userTopic("source_topic", route.getSourceTopic());
@@ -156,6 +172,7 @@ public final class RouteApi {
         return topics.topic(name);
     }
 
+    /** Lists the routes that the caller owns, and those for which it has {@code DESCRIBE} on both topics. */
     public CompletionStage<ListRoutesResponse> listRoutes(RequestContext caller) {
         return coordinator.list(deadline(caller)).thenApply(routes -> ListRoutesResponse.newBuilder()
                 .addAllRoutes(routes.stream()
@@ -170,15 +187,21 @@ public final class RouteApi {
                 || Stream.of(route.getSource(), route.getTarget()).allMatch(access.visibleTopics(caller));
     }
 
+    /** Describes a route with its partitions. Requires ownership of the route, or {@code DESCRIBE} on both topics. */
     public CompletionStage<Route> describeRoute(RouteRequest request, RequestContext caller) {
         return find(request.getName(), caller, Operation.DESCRIBE, Operation.DESCRIBE, deadline(caller))
                 .thenApply(RouteApi::toProto);
     }
 
+    /** Pauses a route. Writes in flight still complete. The call can be repeated. */
     public CompletionStage<Route> pauseRoute(RouteRequest request, RequestContext caller) {
         return change(request, caller, "pause-route", RouteCommand.newBuilder().setPaused(true));
     }
 
+    /**
+     * Resumes a route at the offsets where it was paused. On request, the caller also becomes its owner. That fails
+     * with {@code POLICY_VIOLATION} if the route exceeds the caller's fair share.
+     */
     public CompletionStage<Route> resumeRoute(RouteRequest request, RequestContext caller) {
         if (request.getTakeOwnership()) {
             var command = RouteCommand.newBuilder().setTakeOver(CommonMessages.encode(access.runAs(caller)));
@@ -187,6 +210,7 @@ public final class RouteApi {
         return change(request, caller, "resume-route", RouteCommand.newBuilder().setPaused(false));
     }
 
+    /** Deletes a route, and returns its last state. Writes in flight may still complete. */
     public CompletionStage<Route> deleteRoute(RouteRequest request, RequestContext caller) {
         var command = RouteCommand.newBuilder().setDelete(RouteCommand.Delete.getDefaultInstance());
         return change(request, caller, "delete-route", command);

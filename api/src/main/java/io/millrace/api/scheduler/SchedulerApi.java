@@ -52,7 +52,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
 
-/** The operations of SchedulerService, which {@code scheduler.proto} documents with their errors. Thread-safe. */
+/**
+ * The operations on delayed messages and half messages ({@code scheduler.proto}). A message's id names its topic.
+ * Thread-safe.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED}, {@code BROKER_NOT_READY} or
+ * {@code UNKNOWN_TOPIC}. A malformed field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
 public final class SchedulerApi {
     private static final int PAGE_SIZE_DEFAULT = 100;
     private static final int PAGE_SIZE_MAX = 1_000;
@@ -86,6 +94,14 @@ public final class SchedulerApi {
         this.timeouts = timeouts;
     }
 
+    /**
+     * Stores 1 to 1,000 delayed messages, either all or none, and returns their ids and delivery times. Requires
+     * {@code WRITE} on the topic.
+     *
+     * <p>Fails with {@code UNKNOWN_PARTITION}, {@code MESSAGE_TOO_LARGE}, {@code QUOTA_EXCEEDED},
+     * {@code TOO_MANY_SCHEDULED_MESSAGES}, or {@code INVALID_REQUEST} if a record violates the topic's rules or is due
+     * in more than 366 days.
+     */
     public CompletionStage<ScheduleMessagesResponse> scheduleMessages(
             ScheduleMessagesRequest request, RequestContext caller) {
         TopicMetadata topic = authorized(caller, Operation.WRITE, request.getTopic());
@@ -104,6 +120,10 @@ public final class SchedulerApi {
         });
     }
 
+    /**
+     * Stores a half message, which is delivered only after {@link #commitMessage}. Requires {@code WRITE} on the topic
+     * and {@code READ} on the producer group. Fails like {@link #scheduleMessages}.
+     */
     public CompletionStage<ScheduledMessage> prepareMessage(PrepareMessageRequest request, RequestContext caller) {
         TopicMetadata topic = authorizedProducer(caller, request.getTopic(), request.getProducerGroup());
         Half half = ScheduleValidator.half(request);
@@ -123,21 +143,37 @@ public final class SchedulerApi {
                 .thenApply(entry -> message(topic, entry).build());
     }
 
+    /**
+     * Commits a half message. The returned state shows whether it was too late. Requires {@code WRITE} on the topic.
+     * Fails with {@code UNKNOWN_SCHEDULED_MESSAGE}, or with {@code INVALID_REQUEST} for a delayed message.
+     */
     public CompletionStage<ScheduledMessage> commitMessage(CommitMessageRequest request, RequestContext caller) {
         return byId(request.getId(), Operation.WRITE, SchedulerCommand.Builder::setCommit, caller);
     }
 
+    /**
+     * Cancels a delayed message, or rolls back a half message. The returned state shows whether it was too late.
+     * Requires {@code WRITE} on the topic. Fails with {@code UNKNOWN_SCHEDULED_MESSAGE}.
+     */
     public CompletionStage<ScheduledMessage> cancelScheduledMessage(
             CancelScheduledMessageRequest request, RequestContext caller) {
         return byId(request.getId(), Operation.WRITE, SchedulerCommand.Builder::setCancel, caller);
     }
 
-    /** Describes a message without its record. */
+    /**
+     * Describes a message without its record. Requires {@code DESCRIBE} on the topic. Fails with
+     * {@code UNKNOWN_SCHEDULED_MESSAGE}.
+     */
     public CompletionStage<ScheduledMessage> describe(String id, RequestContext caller) {
         return byId(id, Operation.DESCRIBE, SchedulerCommand.Builder::setDescribe, caller);
     }
 
-    /** @param account is charged for the record until the caller closes it */
+    /**
+     * Like {@link #describe}, but the request can include the record of an unfinished message. That requires
+     * {@code READ} on the topic, and can fail with {@code QUOTA_EXCEEDED}.
+     *
+     * @param account is charged for the record until the caller closes it
+     */
     public CompletionStage<ScheduledMessage> describeScheduledMessage(
             DescribeScheduledMessageRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
         if (!request.getIncludeRecord()) {
@@ -153,6 +189,9 @@ public final class SchedulerApi {
                 .thenApply(messages -> messages.get(0));
     }
 
+    /**
+     * Returns one page of a topic's unfinished messages, without their records. Requires {@code DESCRIBE} on the topic.
+     */
     public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(
             ListScheduledMessagesRequest request, RequestContext caller) {
         TopicMetadata topic = authorized(caller, Operation.DESCRIBE, request.getTopic());
@@ -175,7 +214,12 @@ public final class SchedulerApi {
         });
     }
 
-    /** @param account is charged for the records; once it is closed, the checks are left to the other members */
+    /**
+     * Waits for half messages of a producer group whose decision is overdue, and returns them with their records. The
+     * result is empty if the wait expires. Requires {@code WRITE} on the topic and {@code READ} on the producer group.
+     *
+     * @param account is charged for the records; once it is closed, the checks are left to the other members
+     */
     public CompletionStage<PollMessageChecksResponse> pollMessageChecks(
             PollMessageChecksRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
         String group = request.getProducerGroup();
@@ -201,7 +245,11 @@ public final class SchedulerApi {
                         .build());
     }
 
-    /** Implements {@code BackupService.ImportScheduledMessages}. */
+    /**
+     * Stores up to 1,000 messages from a backup under their original ids. A request without messages makes the topic's
+     * future ids larger than the original ones. Requires a super user. Fails with {@code UNKNOWN_PARTITION},
+     * {@code MESSAGE_TOO_LARGE}, {@code TOO_MANY_SCHEDULED_MESSAGES}, or {@code POLICY_VIOLATION} if an id is in use.
+     */
     public CompletionStage<ImportStateResponse> importScheduledMessages(
             ScheduledBackup request, RequestContext caller) {
         Map<String, ?> details = Map.of("topic", request.getTopic(), "messages", request.getMessagesCount());

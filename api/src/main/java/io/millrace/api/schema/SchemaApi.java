@@ -45,8 +45,18 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * The operations of {@code schemas.proto}. They throw, or fail with, an {@code ApiException}. Schemas are parsed on
- * separate threads, which end when they are idle. Thread-safe.
+ * The operations of the schema registry ({@code schemas.proto}). Schemas are parsed on separate threads, which end when
+ * they are idle. Thread-safe.
+ *
+ * <p>A method that parses or returns a schema by id also requires {@code DESCRIBE} on the subjects that the schema
+ * references. The registry reports its own refusals, including an invalid subject name or version number, as
+ * {@code SCHEMA_ERROR} with a code of Confluent's Schema Registry.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A request to
+ * a coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a
+ * change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}. {@code OVERLOADED} also means that too many schemas
+ * are being checked. Until the registry's internal topic exists, a request can fail with
+ * {@code CONTROLLER_UNAVAILABLE}.
  */
 public final class SchemaApi {
     private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors() / 2);
@@ -70,10 +80,19 @@ public final class SchemaApi {
         this.timeouts = timeouts;
     }
 
+    /** Returns the bytes that schema checks in progress hold. */
     public CapacityUsage backlog() {
         return backlog.usage();
     }
 
+    /**
+     * Adds a schema to a subject, or returns the version that already has it. Requires {@code WRITE} on the subject,
+     * and {@code ALTER} on the cluster if the request chooses the id.
+     *
+     * <p>Fails with {@code SCHEMA_ERROR} if the schema is invalid or incompatible, or if the subject's mode or its
+     * limit on versions does not permit it. Fails with {@code POLICY_VIOLATION} if the registry or the caller's fair
+     * share of it is full. A negative id or version causes {@code INVALID_REQUEST}.
+     */
     public CompletionStage<SubjectVersion> registerSchema(RegisterSchemaRequest request, RequestContext caller) {
         Resource subject = require(caller, Operation.WRITE, request.getSubject());
         if (request.getId() < 0 || request.getVersion() < 0) {
@@ -92,6 +111,10 @@ public final class SchemaApi {
                 }));
     }
 
+    /**
+     * Returns the version of a subject that has this schema. Requires {@code DESCRIBE} on the subject. Fails with
+     * {@code SCHEMA_ERROR} if the schema is invalid, or if the subject is unknown or does not have it.
+     */
     public CompletionStage<SubjectVersion> lookUpSchema(LookUpSchemaRequest request, RequestContext caller) {
         requireRead(caller, request.getSubject());
         Call call = new Call(caller);
@@ -105,6 +128,11 @@ public final class SchemaApi {
                 .thenApply(SchemaReply::getVersion);
     }
 
+    /**
+     * Returns the reasons why a schema is incompatible with a subject, without registering it. Requires
+     * {@code DESCRIBE} on the subject. Fails with {@code SCHEMA_ERROR} if the schema is invalid or the version to
+     * compare with is unknown.
+     */
     public CompletionStage<CheckSchemaResponse> checkSchema(CheckSchemaRequest request, RequestContext caller) {
         requireRead(caller, request.getSubject());
         SchemaRequests.checkVersion(request.getVersion());
@@ -116,13 +144,17 @@ public final class SchemaApi {
                         .build());
     }
 
+    /**
+     * Returns the schema with an id, and the schemas that it references. Requires {@code DESCRIBE} on at least one
+     * subject that has the schema. Fails with {@code SCHEMA_ERROR} if the id is unknown.
+     */
     public CompletionStage<GetSchemaResponse> getSchema(GetSchemaRequest request, RequestContext caller) {
         return new Call(caller).read(request.getId()).thenApply(schema -> GetSchemaResponse.newBuilder()
                 .setSchema(schema)
                 .build());
     }
 
-    /** Returns a Protobuf schema as a descriptor in base64, and any other as its text. */
+    /** Like {@link #getSchema}, but returns a Protobuf schema as a descriptor in base64, and any other as its text. */
     public CompletionStage<String> serializedText(int id, RequestContext caller) {
         Call call = new Call(caller);
         return call.read(id)
@@ -133,7 +165,11 @@ public final class SchemaApi {
                                 schema.getDefinition().getText()));
     }
 
-    /** Converts payloads to JSON. This reveals the schema's fields, so it needs the rights of {@link #getSchema}. */
+    /**
+     * Converts payloads to JSON. This reveals the schema's fields, so it has the permissions and errors of
+     * {@link #getSchema}. More than 50 payloads cause {@code INVALID_REQUEST}. A payload that cannot be decoded is
+     * reported in its result.
+     */
     public CompletionStage<PayloadDecoder.Response> decodePayloads(
             PayloadDecoder.Request request, RequestContext caller) {
         Call call = new Call(caller);
@@ -143,13 +179,21 @@ public final class SchemaApi {
                         call.compute(schema.getSerializedSize(), () -> decoder.decode(Schemas.parse(schema)))));
     }
 
+    /**
+     * Returns one version of a subject, where -1 selects the latest. Requires {@code DESCRIBE} on the subject. Fails
+     * with {@code SCHEMA_ERROR} if the subject or the version is unknown.
+     */
     public CompletionStage<SubjectVersion> getSubjectVersion(GetSubjectVersionRequest request, RequestContext caller) {
         requireRead(caller, request.getSubject());
         SchemaRequests.checkVersion(request.getVersion());
         return new Call(caller).send(command().setGetVersion(request)).thenApply(SchemaReply::getVersion);
     }
 
-    /** An unknown subject or id gives an empty list. */
+    /**
+     * Returns one page of the versions whose subjects the caller may describe. A request that names a subject requires
+     * {@code DESCRIBE} on it. An unknown subject or id gives an empty list. A malformed page token causes
+     * {@code INVALID_REQUEST}.
+     */
     public CompletionStage<ListSubjectVersionsResponse> listSubjectVersions(
             ListSubjectVersionsRequest request, RequestContext caller) {
         if (!request.getSubject().isEmpty()) {
@@ -158,6 +202,11 @@ public final class SchemaApi {
         return new Call(caller).list(request);
     }
 
+    /**
+     * Deletes one version or all versions of a subject. Requires {@code DELETE} on the subject. Fails with
+     * {@code SCHEMA_ERROR} if the subject or version is unknown, if another schema references it, if the mode does not
+     * permit it, if a soft deletion is repeated, or if a permanent deletion does not follow a soft one.
+     */
     public CompletionStage<DeleteSubjectResponse> deleteSubject(DeleteSubjectRequest request, RequestContext caller) {
         Resource subject = require(caller, Operation.DELETE, request.getSubject());
         Map<String, ?> details = Map.of("version", request.getVersion(), "permanent", request.getPermanent());
@@ -167,6 +216,10 @@ public final class SchemaApi {
         });
     }
 
+    /**
+     * Returns the settings of a subject, or those of the registry if the subject is empty. Requires {@code DESCRIBE} or
+     * {@code DESCRIBE_CONFIGS} on the subject, or on the cluster for the registry.
+     */
     public CompletionStage<SchemaConfigResponse> getSchemaConfig(
             GetSchemaConfigRequest request, RequestContext caller) {
         Resource scope = SchemaRequests.scope(request.getSubject());
@@ -177,6 +230,12 @@ public final class SchemaApi {
         return new Call(caller).send(command().setGetConfig(request)).thenApply(SchemaReply::getConfig);
     }
 
+    /**
+     * Changes the settings of a subject, or those of the registry if the subject is empty. Requires
+     * {@code ALTER_CONFIGS} on the subject, or on the cluster for the registry. Setting the last id also requires
+     * {@code ALTER} on the cluster. Fails with {@code SCHEMA_ERROR} if a value is unknown or the change is not
+     * permitted, or with {@code POLICY_VIOLATION} if the registry or the caller's fair share of it is full.
+     */
     public CompletionStage<SchemaConfigResponse> alterSchemaConfig(
             AlterSchemaConfigRequest request, RequestContext caller) {
         Resource scope = SchemaRequests.scope(request.getSubject());

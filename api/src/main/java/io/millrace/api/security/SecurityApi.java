@@ -72,6 +72,15 @@ import java.util.function.Supplier;
 /**
  * The implementation of {@code SecurityService}. Listings come from this broker's metadata. Changes go to the
  * controller, and the metadata state machine enforces the rules about super users. Thread-safe.
+ *
+ * <p>Unless a method states otherwise, a change requires {@code ALTER} on the cluster, and a listing requires
+ * {@code DESCRIBE} on the cluster. Only a super user may create, change or delete a super user.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. The methods
+ * for users, ACL rules and certificates fail with {@code SECURITY_DISABLED} if security is off. A malformed field
+ * causes {@code INVALID_REQUEST}, and so does a change that exceeds the cluster's limit on users, rules, quotas or
+ * revocations. A request to the controller can fail with {@code CONTROLLER_UNAVAILABLE}, or with
+ * {@code OUTCOME_UNKNOWN} if the change may have been applied.
  */
 public final class SecurityApi {
     /** With the longest names, this many rules take less than half of the largest message between brokers. */
@@ -106,6 +115,10 @@ public final class SecurityApi {
         this.liveBrokerUsing = liveBrokerUsing;
     }
 
+    /**
+     * Returns the caller's principal, its authentication mechanism and whether it is a super user. Requires no
+     * permission.
+     */
     public CompletionStage<GetIdentityResponse> getIdentity(GetIdentityRequest request, RequestContext context) {
         context.session().checkValid();
         return CompletableFuture.completedFuture(GetIdentityResponse.newBuilder()
@@ -115,6 +128,10 @@ public final class SecurityApi {
                 .build());
     }
 
+    /**
+     * Creates a user with credentials for all SCRAM mechanisms. Fails with {@code USER_ALREADY_EXISTS}, or with
+     * {@code OVERLOADED} if too many passwords are waiting to be hashed.
+     */
     public CompletionStage<CreateUserResponse> createUser(CreateUserRequest request, RequestContext context) {
         Map<String, ?> details = Map.of("user", request.getName(), "superUser", request.getSuperUser());
         return changeAccess(context, "create-user", details, () -> {
@@ -129,6 +146,10 @@ public final class SecurityApi {
         });
     }
 
+    /**
+     * Changes a user's password, its super user status, or both. Fails with {@code UNKNOWN_USER},
+     * {@code LAST_SUPER_USER}, or {@code OVERLOADED} if too many passwords are waiting to be hashed.
+     */
     public CompletionStage<AlterUserResponse> alterUser(AlterUserRequest request, RequestContext context) {
         Optional<Boolean> superUser = request.hasSuperUser() ? Optional.of(request.getSuperUser()) : Optional.empty();
         Map<String, Object> details =
@@ -152,6 +173,7 @@ public final class SecurityApi {
         });
     }
 
+    /** Deletes a user, but not its ACL rules or quota. Fails with {@code UNKNOWN_USER} or {@code LAST_SUPER_USER}. */
     public CompletionStage<DeleteUserResponse> deleteUser(DeleteUserRequest request, RequestContext context) {
         return changeAccess(context, "delete-user", Map.of("user", request.getName()), () -> {
             String name = SecurityConversions.userName(request.getName());
@@ -160,6 +182,7 @@ public final class SecurityApi {
         });
     }
 
+    /** Lists the users and their SCRAM mechanisms, without credentials. */
     public CompletionStage<ListUsersResponse> listUsers(ListUsersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         requireEnabled();
@@ -170,7 +193,8 @@ public final class SecurityApi {
 
     /**
      * Sets and deletes a user's credentials for single mechanisms. A user is created with its first credential, and
-     * deleted with its last one. Fails with UNKNOWN_USER if a credential to delete does not exist.
+     * deleted with its last one. Fails with {@code UNKNOWN_USER} if a credential to delete does not exist, or with
+     * {@code LAST_SUPER_USER}.
      */
     public CompletionStage<Void> alterCredentials(
             String user, List<ScramCredential> set, List<ScramMechanism> delete, RequestContext context) {
@@ -184,7 +208,7 @@ public final class SecurityApi {
         });
     }
 
-    /** Returns the number of iterations of each credential, by user name. */
+    /** Returns the number of iterations of each credential, by user name. The map is empty if security is off. */
     public Map<String, Map<ScramMechanism, Integer>> describeCredentials(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         if (!settings.enabled()) {
@@ -218,16 +242,19 @@ public final class SecurityApi {
         });
     }
 
+    /** Adds 1 to 1,000 ACL rules atomically. A rule that already exists is not an error. */
     public CompletionStage<CreateAclsResponse> createAcls(CreateAclsRequest request, RequestContext context) {
         return changeAcls(context, "create-acls", request.getAclsList(), SecurityChange.CreateAcls::new)
                 .thenApply(done -> CreateAclsResponse.getDefaultInstance());
     }
 
+    /** Deletes 1 to 1,000 ACL rules atomically. Each must match exactly. A rule that does not exist is not an error. */
     public CompletionStage<DeleteAclsResponse> deleteAcls(DeleteAclsRequest request, RequestContext context) {
         return changeAcls(context, "delete-acls", request.getAclsList(), SecurityChange.DeleteAcls::new)
                 .thenApply(done -> DeleteAclsResponse.getDefaultInstance());
     }
 
+    /** Lists the ACL rules that match the request's principal, resource type and resource name, where those are set. */
     public CompletionStage<ListAclsResponse> listAcls(ListAclsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         requireEnabled();
@@ -238,6 +265,10 @@ public final class SecurityApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    /**
+     * Returns whether a principal may perform an operation, and the rule that decides it. A check of the caller itself
+     * requires no permission. A check of another principal requires {@code DESCRIBE} on the cluster.
+     */
     public CompletionStage<CheckAclResponse> checkAcl(CheckAclRequest request, RequestContext context) {
         boolean isCaller = request.getPrincipal().isEmpty()
                 || request.getPrincipal().equals(context.principal().toString());
@@ -261,6 +292,10 @@ public final class SecurityApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    /**
+     * Changes the limits that the request sets, and returns the principal's resulting quota. Rates are in bytes per
+     * second, and 0 removes a limit. Requires {@code ALTER_CONFIGS} on the cluster.
+     */
     public CompletionStage<AlterQuotaResponse> alterQuota(AlterQuotaRequest request, RequestContext context) {
         Map<String, Object> details = new HashMap<>();
         request.getAllFields().forEach((field, value) -> details.put(field.getJsonName(), value));
@@ -287,6 +322,7 @@ public final class SecurityApi {
         var unusedLimits = SecurityConversions.limits(request);
     }
 
+    /** Lists the quotas, starting with the default for all users. Requires {@code DESCRIBE_CONFIGS} on the cluster. */
     public CompletionStage<ListQuotasResponse> listQuotas(ListQuotasRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
         ListQuotasResponse.Builder response = ListQuotasResponse.newBuilder();
@@ -298,6 +334,10 @@ public final class SecurityApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    /**
+     * Adds a certificate to the cluster's revocation list. Fails with {@code INVALID_REQUEST} if a live broker uses the
+     * certificate, unless the request forces the revocation.
+     */
     public CompletionStage<RevokeCertificateResponse> revokeCertificate(
             RevokeCertificateRequest request, RequestContext context) {
         RevokedCertificate named = request.getCertificate();
@@ -318,6 +358,7 @@ public final class SecurityApi {
         });
     }
 
+    /** Removes a certificate from the cluster's revocation list. A certificate that is not on it is not an error. */
     public CompletionStage<UnrevokeCertificateResponse> unrevokeCertificate(
             UnrevokeCertificateRequest request, RequestContext context) {
         RevokedCertificate named = request.getCertificate();
@@ -328,6 +369,7 @@ public final class SecurityApi {
         });
     }
 
+    /** Lists the issuer and serial number of each revoked certificate. */
     public CompletionStage<ListRevokedCertificatesResponse> listRevokedCertificates(
             ListRevokedCertificatesRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
@@ -337,7 +379,7 @@ public final class SecurityApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
-    /** Implements {@code BackupService.ExportUsers}. */
+    /** Returns the next 1,000 users at most, in name order, with their stored credentials. Requires a super user. */
     public CompletionStage<ExportUsersResponse> exportUsers(ExportUsersRequest request, RequestContext context) {
         return access.asSuperUser(context, "export-users", Map.of(), () -> {
             requireEnabled();
@@ -355,7 +397,10 @@ public final class SecurityApi {
         });
     }
 
-    /** Implements {@code BackupService.ImportUser}. */
+    /**
+     * Creates a user with the stored credentials from a backup. Requires a super user. Fails with
+     * {@code USER_ALREADY_EXISTS}.
+     */
     public CompletionStage<ImportStateResponse> importUser(UserBackup request, RequestContext context) {
         Map<String, ?> details = Map.of("user", request.getName(), "superUser", request.getSuperUser());
         return access.asSuperUser(context, "import-user", details, () -> {
@@ -415,6 +460,7 @@ public final class SecurityApi {
         }
     }
 
+    /** Returns the limit on passwords that are waiting to be hashed. */
     public Capacity capacity() {
         return hasher.waiting;
     }

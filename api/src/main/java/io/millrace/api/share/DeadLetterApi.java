@@ -38,9 +38,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The operations on dead letters. {@code queues.proto} documents them, and {@code permissions.md} explains their
- * rights. All groups share a topic's dead-letter topic. Each group has an offset in it, below which its own dead letters
- * were redriven or purged. It also remembers the later ones that were redriven individually. Thread-safe.
+ * The operations on dead letters ({@code queues.proto}). {@code permissions.md} explains their permissions. All groups
+ * share a topic's dead-letter topic. Each group has an offset in it, below which its own dead letters were redriven or
+ * purged. It also remembers the later ones that were redriven individually. Thread-safe.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed
+ * field causes {@code INVALID_REQUEST}. A read of the dead-letter topic can fail with the errors of a fetch, such as
+ * {@code NO_LEADER}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or
+ * {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class DeadLetterApi {
     private static final int PAGE_SIZE_DEFAULT = 100;
@@ -59,6 +64,14 @@ public final class DeadLetterApi {
         this.access = backend.access();
     }
 
+    /**
+     * Returns one page of a group's dead letters that were neither redriven nor purged, without values and headers. An
+     * empty group name selects the dead letters that belong to no group, such as those of routes. A page can be empty
+     * and still have a successor.
+     *
+     * <p>Requires {@code READ} on the dead-letter topic, and {@code DESCRIBE} on the group if there is one. Fails with
+     * {@code UNKNOWN_GROUP}, {@code INVALID_TOPIC_NAME} or {@code QUOTA_EXCEEDED}.
+     */
     public CompletionStage<ListDeadLettersResponse> listDeadLetters(
             ListDeadLettersRequest request, RequestContext caller) {
         requireRead(caller, DeadLetterHeaders.topicOf(request.getTopic()));
@@ -95,6 +108,10 @@ public final class DeadLetterApi {
         });
     }
 
+    /**
+     * Returns one dead letter with its value. Requires {@code READ} on the dead-letter topic. Fails with
+     * {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code OFFSET_OUT_OF_RANGE} or {@code QUOTA_EXCEEDED}.
+     */
     public CompletionStage<DeadLetter> getDeadLetter(GetDeadLetterRequest request, RequestContext caller) {
         String name = DeadLetterHeaders.topicOf(request.getTopic());
         requireRead(caller, name);
@@ -117,6 +134,12 @@ public final class DeadLetterApi {
         });
     }
 
+    /**
+     * Delivers a group's current dead letters of a topic again, to that group only. Requires {@code READ} on the group,
+     * the topic and its dead-letter topic. Fails with {@code UNKNOWN_GROUP}, {@code UNKNOWN_TOPIC},
+     * {@code INVALID_REQUEST} if the group has never consumed the topic, or {@code POLICY_VIOLATION} while a redrive
+     * from before the last purge is in progress.
+     */
     public CompletionStage<RedriveDeadLettersResponse> redriveDeadLetters(
             RedriveDeadLettersRequest request, RequestContext caller) {
         requireRead(caller, request.getTopic());
@@ -131,6 +154,13 @@ public final class DeadLetterApi {
                 .thenApply(done -> RedriveDeadLettersResponse.getDefaultInstance());
     }
 
+    /**
+     * Delivers one dead letter again. Requires {@code READ} on the group, the topic and its dead-letter topic.
+     *
+     * <p>Fails like {@link #getDeadLetter}, with {@code UNKNOWN_GROUP}, or with {@code POLICY_VIOLATION} if the group
+     * has too many single redrives or unfinished messages. A dead letter that belongs to another group, or was already
+     * redriven or purged, causes {@code INVALID_REQUEST}.
+     */
     public CompletionStage<RedriveDeadLetterResponse> redriveDeadLetter(
             RedriveDeadLetterRequest request, RequestContext caller) {
         requireRead(caller, request.getTopic());
@@ -167,6 +197,12 @@ public final class DeadLetterApi {
                 });
     }
 
+    /**
+     * Discards a group's current dead letters of a topic. The records stay in the dead-letter topic until its retention
+     * removes them. Requires {@code DELETE} on the group and {@code READ} on the topic. Fails with
+     * {@code UNKNOWN_GROUP}, {@code UNKNOWN_TOPIC}, or {@code INVALID_REQUEST} if the group has never consumed the
+     * topic.
+     */
     public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(
             PurgeDeadLettersRequest request, RequestContext caller) {
         requireRead(caller, request.getTopic());

@@ -25,7 +25,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** The administration of share groups by Kafka's rules, in which configs exist without their group. Thread-safe. */
+/**
+ * The administration of share groups by Kafka's rules, in which a group's settings can exist without the group.
+ * Thread-safe.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed
+ * field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
 public final class KafkaShareAdminApi {
     public static final SettingCatalog SETTINGS = ShareSettings.CATALOG;
 
@@ -49,7 +56,10 @@ public final class KafkaShareAdminApi {
         this.admin = admin;
     }
 
-    /** Returns the member count of each group that this broker coordinates. DESCRIBE on the cluster shows all. */
+    /**
+     * Returns the member count of each group that this broker coordinates and on which the caller has {@code DESCRIBE}.
+     * {@code DESCRIBE} on the cluster shows all of them.
+     */
     public CompletionStage<Map<String, Integer>> listLocal(RequestContext caller) {
         boolean seesAll = access.allows(caller, Operation.DESCRIBE, Resource.CLUSTER);
         Predicate<ShareGroupSummary> visible =
@@ -63,6 +73,10 @@ public final class KafkaShareAdminApi {
                         backend.executor());
     }
 
+    /**
+     * Describes a group, without the topics that the caller may not describe. Requires {@code DESCRIBE} on the group.
+     * Fails with {@code UNKNOWN_GROUP}, also if only the group's settings exist.
+     */
     public CompletionStage<FoundGroup> describe(String name, RequestContext caller) {
         backend.requireGroup(caller, Operation.DESCRIBE, name);
         return backend.coordinators()
@@ -81,7 +95,10 @@ public final class KafkaShareAdminApi {
                         backend.executor());
     }
 
-    /** Returns the defaults for an unknown group. Needs DESCRIBE or DESCRIBE_CONFIGS. */
+    /**
+     * Returns a group's settings, or the defaults if the group is unknown. Requires {@code DESCRIBE} or
+     * {@code DESCRIBE_CONFIGS} on the group.
+     */
     public CompletionStage<GroupSettings> settings(String group, RequestContext caller) {
         boolean mayDescribe = access.allows(caller, Operation.DESCRIBE, Resource.group(group));
         backend.requireGroup(caller, mayDescribe ? Operation.DESCRIBE : Operation.DESCRIBE_CONFIGS, group);
@@ -93,7 +110,11 @@ public final class KafkaShareAdminApi {
                         new TreeMap<>(found.getSettingsMap()), new TreeSet<>(found.getOverriddenList())));
     }
 
-    /** Changes settings. Fails with UNKNOWN_GROUP if the group does not exist and nothing is set. */
+    /**
+     * Changes a group's settings, or only validates the change. Requires {@code ALTER_CONFIGS} on the group. Fails with
+     * {@code TOO_MANY_GROUPS}, {@code INVALID_REQUEST} for an unknown setting or an invalid value, or
+     * {@code UNKNOWN_GROUP} if the group does not exist and nothing is set.
+     */
     public CompletionStage<Void> alter(
             String group,
             Map<String, String> changes,
@@ -112,7 +133,10 @@ public final class KafkaShareAdminApi {
                         .thenAccept(done -> {}));
     }
 
-    /** Deletes a group. If it has Kafka's defaults, its settings remain. */
+    /**
+     * Deletes a group. If it has Kafka's defaults, its settings remain. Requires {@code DELETE} on the group. Fails
+     * with {@code UNKNOWN_GROUP} or {@code GROUP_NOT_EMPTY}.
+     */
     public CompletionStage<Void> delete(String group, RequestContext caller) {
         backend.requireGroup(caller, Operation.DELETE, group);
         var command = kafkaCommand(group).setDelete(ShareCommand.Delete.getDefaultInstance());

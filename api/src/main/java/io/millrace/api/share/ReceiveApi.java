@@ -26,7 +26,13 @@ public final class ReceiveApi {
     }
 
     /**
-     * Serves one stream. The responses fail with an {@code ApiException}, or with the failure of the requests.
+     * Serves one stream of a consumer in a share group. Requires {@code READ} on the group and on the subscribed
+     * topics.
+     *
+     * <p>The stream retries temporary errors, and ends with one only if its heartbeats have failed for 15 seconds or if
+     * it cannot leave the group. It also ends with the other errors of {@link ShareApi#heartbeat}, with
+     * {@code UNKNOWN_TOPIC}, with {@code OVERLOADED} if there are too many streams, with {@code BROKER_NOT_READY} at
+     * shutdown, or with the failure of the requests.
      *
      * @param memory the account for the records, which the listener closes when it holds no more responses
      * @param backlog accounts for waiting settlements and their unsent results
@@ -39,11 +45,12 @@ public final class ReceiveApi {
         return requests.via(new ReceiveStage(shares, caller, memory, backlog, streams));
     }
 
-    /** Fails all current and future streams with a retriable error. Their consumers keep their leases. */
+    /** Fails all current and future streams with {@code BROKER_NOT_READY}. Their consumers keep their leases. */
     public void stop() {
         var unused = streams.stop();
     }
 
+    /** Returns the limit on open streams. */
     public Capacity capacity() {
         return streams.capacity();
     }

@@ -35,7 +35,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 
-/** The administration of share groups. {@code queues.proto} documents the operations and errors. Thread-safe. */
+/**
+ * The administration of share groups ({@code queues.proto}). Thread-safe.
+ *
+ * <p>Any operation can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A
+ * malformed field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
 public final class ShareAdminApi {
 
     /** Enough to read past transaction markers. */
@@ -55,6 +62,10 @@ public final class ShareAdminApi {
         return new KafkaShareAdminApi(backend, this);
     }
 
+    /**
+     * Lists the groups on which the caller has {@code DESCRIBE}, in name order. Fails if any coordinator is
+     * unavailable.
+     */
     public CompletionStage<ListShareGroupsResponse> listShareGroups(
             ListShareGroupsRequest request, RequestContext caller) {
         Predicate<ShareGroupSummary> visible =
@@ -68,6 +79,11 @@ public final class ShareAdminApi {
                         backend.executor());
     }
 
+    /**
+     * Returns a group's settings, members and backlog, without the topics that the caller may not describe. Requires
+     * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP}. An unavailable partition causes no error, but
+     * its backlog may be too low.
+     */
     public CompletionStage<ShareGroupDescription> describeShareGroup(
             DescribeShareGroupRequest request, RequestContext caller) {
         backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
@@ -78,6 +94,11 @@ public final class ShareAdminApi {
                         Tenant.current().on(backend.executor()));
     }
 
+    /**
+     * Changes a group's settings and returns all of them. Creates the group if necessary. Requires
+     * {@code ALTER_CONFIGS} on the group. Fails with {@code TOO_MANY_GROUPS}, or with {@code INVALID_REQUEST} for an
+     * unknown setting or an invalid value.
+     */
     public CompletionStage<AlterShareGroupResponse> alterShareGroup(
             AlterShareGroupRequest request, RequestContext caller) {
         String group = request.getGroup();
@@ -97,6 +118,10 @@ public final class ShareAdminApi {
                 });
     }
 
+    /**
+     * Deletes a group. Its dead letters stay in their topics. Requires {@code DELETE} on the group. Fails with
+     * {@code UNKNOWN_GROUP} or {@code GROUP_NOT_EMPTY}.
+     */
     public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(
             DeleteShareGroupRequest request, RequestContext caller) {
         String group = request.getGroup();

@@ -34,8 +34,13 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The operations of the consumers in share groups, for all protocols. They need READ on the group and on their topics.
- * Each throws or fails with an {@link ApiException}. Thread-safe.
+ * The operations of the consumers in share groups, for all protocols. Thread-safe.
+ *
+ * <p>Unless a method states otherwise, it requires {@code READ} on the group and on the topics that it names. Any
+ * method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed field
+ * causes {@code INVALID_REQUEST} or {@code INVALID_TOPIC_NAME}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
  */
 public final class ShareApi {
     private static final int MEMBER_ID_LENGTH_MAX = 64;
@@ -54,7 +59,9 @@ public final class ShareApi {
     }
 
     /**
-     * Joins a group or stays in it. Topics that do not exist are ignored.
+     * Joins a group or stays in it, and creates the group if necessary. Topics that do not exist are ignored. Fails
+     * with {@code GROUP_FULL}, {@code TOO_MANY_GROUPS}, {@code POLICY_VIOLATION} if the group exceeds a fair share, or
+     * {@code INVALID_REQUEST} if it would have too many partitions.
      *
      * @return whether the group's start offsets are fixed, so that it receives all later records
      */
@@ -84,6 +91,8 @@ public final class ShareApi {
 
     /**
      * Leases and reads messages, within the caller's fetch quota. The result can be empty before the wait has ended.
+     * Fails with {@code UNKNOWN_GROUP}, {@code QUOTA_EXCEEDED}, {@code OVERLOADED} if there is no response memory, or
+     * {@code REQUEST_TIMED_OUT} if none of the leased messages could be read.
      *
      * @param memory an empty reservation, which holds the result's memory until the caller releases it
      */
@@ -96,7 +105,10 @@ public final class ShareApi {
         return memory.releaseOnFailure(new Acquisition(backend, member, topics, limits, caller, memory)::start);
     }
 
-    /** Returns messages that were acquired but never sent, without counting their delivery. */
+    /**
+     * Returns messages that were acquired but never sent, without counting their delivery. Requires no permission, and
+     * does not wait for the coordinator. If the request fails, the leases expire.
+     */
     public void returnUnsent(ShareSubscriber member, List<Delivery> deliveries, RequestContext caller) {
         List<Lease> leases = new ArrayList<>();
         for (Delivery delivery : deliveries) {
@@ -110,7 +122,12 @@ public final class ShareApi {
     }
 
     /**
-     * Applies settlements in order. An invalid one does not affect the others.
+     * Applies settlements in order. An invalid one does not affect the others. More than 40,000 offsets fail the call
+     * with {@code INVALID_REQUEST}.
+     *
+     * <p>A single settlement fails with {@code LEASE_EXPIRED}, {@code NOT_AUTHORIZED}, {@code UNKNOWN_TOPIC} or
+     * {@code INVALID_REQUEST}. An error of the coordinator, including {@code UNKNOWN_GROUP}, is reported for all valid
+     * settlements, although some may have been applied.
      *
      * @param kafka whether Kafka's rules apply; see {@link ShareCommand.Settle}
      * @return the failures, ordered by index; all other settlements are durable
@@ -153,7 +170,10 @@ public final class ShareApi {
                 });
     }
 
-    /** Leaves a group. Unless the member keeps its leases, they end at once, and their delivery is not counted. */
+    /**
+     * Leaves a group. Unless the member keeps its leases, they end at once, and their delivery is not counted. Fails
+     * with {@code UNKNOWN_GROUP}.
+     */
     public CompletionStage<Void> leave(String group, String memberId, boolean keepsLeases, RequestContext caller) {
         requireMember(group, memberId, caller);
         var leave = ShareCommand.Leave.newBuilder().setMemberId(memberId).setKeepsLeases(keepsLeases);
@@ -162,7 +182,10 @@ public final class ShareApi {
                 .thenAccept(done -> {});
     }
 
-    /** Releases the leases of the caller's own session, which needs no rights. After a failure, they expire. */
+    /**
+     * Releases the leases of the caller's own session. Requires no permission. The stage never fails, because the
+     * leases expire if the coordinator cannot be reached.
+     */
     public CompletionStage<Void> endSession(ShareSubscriber member, boolean disconnected, RequestContext caller) {
         var end = ShareCommand.EndSession.newBuilder()
                 .setMemberId(member.memberId())
@@ -173,6 +196,7 @@ public final class ShareApi {
                 .handle((done, thrown) -> null);
     }
 
+    /** Returns whether a topic with this name has the partition. It checks neither permissions nor the topic id. */
     public boolean exists(SharedPartition target) {
         return backend.topics()
                 .metadata()
@@ -214,7 +238,7 @@ public final class ShareApi {
                         + " characters, so that they can have dead-letter topics");
     }
 
-    /** Authorizes a member, and validates its names. */
+    /** Checks that the caller has {@code READ} on the group, and that the group's name and the member id are valid. */
     public void requireMember(String group, String memberId, RequestContext caller) {
         backend.requireGroup(caller, Operation.READ, group);
         check(

@@ -29,7 +29,14 @@ import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.LongStream;
 
-/** The share-group operations of {@code backup.proto}. They convert between topic ids and names. Thread-safe. */
+/**
+ * The share-group operations of {@code backup.proto}. They convert between topic ids and names. Thread-safe.
+ *
+ * <p>Both methods require a super user, and can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or
+ * {@code BROKER_NOT_READY}. A malformed field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
 public final class ShareBackupApi {
     private static final int REDRIVE_PARTITION = -1;
     private static final int FAILURE_LENGTH_MAX = 1_024;
@@ -40,6 +47,11 @@ public final class ShareBackupApi {
         this.backend = backend;
     }
 
+    /**
+     * Returns a group's settings and cursors, and one page of its unfinished messages. Fails with
+     * {@code UNKNOWN_GROUP}, or with {@code COORDINATOR_UNAVAILABLE} while one of its topics is being created or
+     * deleted.
+     */
     public CompletionStage<ExportShareGroupResponse> exportShareGroup(
             ExportShareGroupRequest request, RequestContext caller) {
         String group = request.getGroup();
@@ -59,6 +71,11 @@ public final class ShareBackupApi {
         });
     }
 
+    /**
+     * Adds exported state to a group, and creates the group if necessary. Topics in which the group already has cursors
+     * are left unchanged. Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code TOO_MANY_GROUPS}, or
+     * {@code POLICY_VIOLATION} if the group would have too many partitions or messages.
+     */
     public CompletionStage<ImportStateResponse> importShareGroup(ShareGroupBackup request, RequestContext caller) {
         String group = request.getGroup();
         return backend.access().asSuperUser(caller, "import-share-group", Map.of("group", group), () -> {

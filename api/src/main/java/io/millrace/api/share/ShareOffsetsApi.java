@@ -14,7 +14,6 @@ import io.millrace.coordinator.group.GroupCoordinatorClient.Reset;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -29,7 +28,15 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The operations that change the start offsets of a share group without members. Thread-safe. */
+/**
+ * The operations that change the start offsets of a share group without members. Thread-safe.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A change
+ * fails with {@code GROUP_NOT_EMPTY} if the group has members. A malformed field causes {@code INVALID_REQUEST}. A
+ * request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or
+ * {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}. A new coordinator
+ * also reports {@code COORDINATOR_UNAVAILABLE} while it waits for the members to rejoin.
+ */
 public final class ShareOffsetsApi {
     /** Keeps a command within one message between brokers. No group has more partitions. */
     private static final int ENTRIES_MAX = ShareLimits.DEFAULT.partitionsMax();
@@ -50,7 +57,12 @@ public final class ShareOffsetsApi {
         this.groups = groups;
     }
 
-    /** See {@code queues.proto}. */
+    /**
+     * Moves a group's start offsets, and discards the unfinished messages of those partitions. Creates the group if
+     * necessary. A dry run only returns the new offsets. Requires {@code READ} on the group and on the requested
+     * topics. Fails like {@link GroupApi#planReset}, with {@code TOO_MANY_GROUPS}, or with {@code POLICY_VIOLATION} if
+     * the group exceeds a fair share.
+     */
     public CompletionStage<ResetOffsetsResponse> resetShareGroup(ResetOffsetsRequest request, RequestContext caller) {
         long deadline = backend.deadline(caller);
         return groups.runReset(request, caller, RESET_ACTION, () -> describe(request.getGroup(), deadline)
@@ -86,7 +98,10 @@ public final class ShareOffsetsApi {
                 : backend.coordinators(caller).sendOrCreate(command, deadline).thenApply(done -> plan);
     }
 
-    /** Returns a topic whose start offsets the caller may change. Throws an {@link ApiException} for any other. */
+    /**
+     * Returns a topic whose start offsets the caller may change. Requires {@code READ} on the topic. Throws
+     * {@code UNKNOWN_TOPIC}, or {@code INVALID_TOPIC_NAME} for an internal topic.
+     */
     public ResettableTopic resettableTopic(String name, RequestContext caller) {
         backend.access().require(caller, Operation.READ, Resource.topic(name));
         TopicMetadata topic = backend.topics().topic(name);
@@ -94,7 +109,11 @@ public final class ShareOffsetsApi {
         return new ResettableTopic(name, topic.id(), topic.partitionCount());
     }
 
-    /** Sets start offsets as Kafka does, without comparing them with the log, and creates the group if necessary. */
+    /**
+     * Sets start offsets as Kafka does, without comparing them with the log, and creates the group if necessary.
+     * Requires {@code READ} on the group. Fails with {@code UNKNOWN_TOPIC}, {@code TOO_MANY_GROUPS}, or
+     * {@code POLICY_VIOLATION} if the group exceeds a fair share.
+     */
     public CompletionStage<Void> alter(String group, List<NewStart> wanted, RequestContext caller) {
         backend.requireGroup(caller, Operation.READ, group);
         Map<PartitionKey, Long> offsets = new TreeMap<>();
@@ -111,7 +130,10 @@ public final class ShareOffsetsApi {
                         .thenAccept(done -> {}));
     }
 
-    /** Makes a group forget topics from {@link #resettableTopic}, and returns the ids of those that it knew. */
+    /**
+     * Deletes a group's state for topics from {@link #resettableTopic}, and returns the ids of those for which it had
+     * any. Requires {@code DELETE} on the group. Fails with {@code UNKNOWN_GROUP}.
+     */
     public CompletionStage<Set<Long>> delete(String group, Collection<ResettableTopic> topics, RequestContext caller) {
         backend.requireGroup(caller, Operation.DELETE, group);
         check(topics.size() <= ENTRIES_MAX, "topics", "must have at most " + ENTRIES_MAX + " entries");

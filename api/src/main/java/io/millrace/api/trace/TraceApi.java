@@ -24,7 +24,12 @@ import io.millrace.protocol.v1.MessageTrace;
 import io.millrace.protocol.v1.TraceMessageRequest;
 import java.util.concurrent.CompletionStage;
 
-/** The operations of {@code trace.proto}, which lists their errors. Thread-safe. */
+/**
+ * The operations that show where a message is in its delivery ({@code trace.proto}). Thread-safe.
+ *
+ * <p>Both operations can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED}, {@code BROKER_NOT_READY},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}. A malformed field causes {@code INVALID_REQUEST}.
+ */
 public final class TraceApi {
     /** The highest limit of {@link #listShareMessages}. */
     public static final int MESSAGES_MAX = 500;
@@ -43,6 +48,14 @@ public final class TraceApi {
         this.inspection = inspection;
     }
 
+    /**
+     * Finds a message by offset or key, and describes its replicas, its transaction and its state in each group.
+     * Requires {@code READ} on the topic. A missing message is not an error, and an unavailable coordinator or replica
+     * causes only a warning.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code QUOTA_EXCEEDED}, or the errors of a fetch,
+     * such as {@code NO_LEADER}. {@code OFFSET_OUT_OF_RANGE} means that records were deleted during the call.
+     */
     public CompletionStage<MessageTrace> traceMessage(TraceMessageRequest request, RequestContext caller) {
         backend.access().require(caller, Operation.READ, Resource.topic(request.getTopic()));
         check(request.hasOffset() || request.hasKey(), "selector", "must be an offset or a key");
@@ -64,6 +77,10 @@ public final class TraceApi {
                 .thenApply(trace -> trace); // a listener may cancel this stage, which must not skip the release
     }
 
+    /**
+     * Lists the unfinished messages of a share group, in the topics that the caller may describe. Requires
+     * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP} or {@code COORDINATOR_UNAVAILABLE}.
+     */
     public CompletionStage<ListShareMessagesResponse> listShareMessages(
             ListShareMessagesRequest request, RequestContext caller) {
         String group = request.getGroup();
@@ -88,6 +105,7 @@ public final class TraceApi {
         return response.build();
     }
 
+    /** Returns the limit on traces in progress. */
     public Capacity capacity() {
         return traces;
     }

@@ -51,7 +51,13 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * The operations on transactions (KIP-98, KIP-890), with Kafka's rules for authorization. A broker that is not the
- * coordinator forwards the request. Each method may throw an {@link ApiException}, or fail with one. Thread-safe.
+ * coordinator forwards the request. Thread-safe.
+ *
+ * <p>Unless a method states otherwise, it requires {@code WRITE} on the transactional id. Any method can fail with
+ * {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed field causes
+ * {@code INVALID_REQUEST}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED}
+ * or {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}. A change that
+ * needs a new producer id can fail with {@code CONTROLLER_UNAVAILABLE}.
  */
 public final class TransactionApi {
     private static final int TIMEOUT_MILLIS_DEFAULT = 60_000;
@@ -91,6 +97,10 @@ public final class TransactionApi {
 
     // The operations of TransactionService.
 
+    /**
+     * Takes over a transactional id like {@link #init}, and returns its first transaction. A timeout of 0 selects 60
+     * seconds, or the broker's maximum if that is lower.
+     */
     public CompletionStage<BeginTransactionResponse> beginTransaction(
             BeginTransactionRequest request, RequestContext context) {
         String id = request.getTransactionalId();
@@ -105,11 +115,22 @@ public final class TransactionApi {
                 .build());
     }
 
+    /**
+     * Commits a transaction, waits for its markers for a limited time, and returns the next transaction. Fails with
+     * {@code TRANSACTION_ABORTED}, {@code PRODUCER_FENCED}, {@code UNKNOWN_TRANSACTIONAL_ID}, or
+     * {@code CONCURRENT_TRANSACTIONS} while commits are paused. After {@code OUTCOME_UNKNOWN}, a repeated call reports
+     * the outcome.
+     */
     public CompletionStage<EndTransactionResponse> commitTransaction(
             EndTransactionRequest request, RequestContext context) {
         return endAndAwaitMarkers(request, true, context);
     }
 
+    /**
+     * Aborts a transaction, waits for its markers for a limited time, and returns the next transaction. Succeeds if the
+     * transaction was already aborted, for example by its timeout. Fails with {@code PRODUCER_FENCED},
+     * {@code UNKNOWN_TRANSACTIONAL_ID}, or {@code INVALID_TRANSACTION_STATE} if it was committed.
+     */
     public CompletionStage<EndTransactionResponse> abortTransaction(
             EndTransactionRequest request, RequestContext context) {
         return endAndAwaitMarkers(request, false, context);
@@ -131,6 +152,10 @@ public final class TransactionApi {
         });
     }
 
+    /**
+     * Lists the transactional ids on which the caller has {@code DESCRIBE}, optionally only those in some states.
+     * Requires no other permission. Fails if any coordinator is unavailable.
+     */
     public CompletionStage<ListTransactionsResponse> listTransactions(
             ListTransactionsRequest request, RequestContext context) {
         Set<TransactionState> states = EnumSet.noneOf(TransactionState.class);
@@ -144,6 +169,10 @@ public final class TransactionApi {
                 .build());
     }
 
+    /**
+     * Describes the current or latest transaction of an id, without the topics and groups that the caller may not
+     * describe. Requires {@code DESCRIBE} on the transactional id. Fails with {@code UNKNOWN_TRANSACTIONAL_ID}.
+     */
     public CompletionStage<TransactionDescription> describeTransaction(
             DescribeTransactionRequest request, RequestContext context) {
         require(context, Operation.DESCRIBE, request.getTransactionalId());
@@ -152,7 +181,11 @@ public final class TransactionApi {
                 .thenApply(summary -> description(summary, context));
     }
 
-    /** Requires WRITE on the transactional id, or ALTER on the cluster. */
+    /**
+     * Aborts the open transaction of an id for an operator, or resets an id whose stored state is damaged. Requires
+     * {@code WRITE} on the transactional id, or {@code ALTER} on the cluster. Fails with
+     * {@code UNKNOWN_TRANSACTIONAL_ID}, or with {@code INVALID_TRANSACTION_STATE} if no transaction is open.
+     */
     public CompletionStage<TransactionDescription> forceAbortTransaction(
             ForceAbortTransactionRequest request, RequestContext context) {
         String id = request.getTransactionalId();
@@ -167,7 +200,11 @@ public final class TransactionApi {
                 .thenApply(summary -> description(summary, context));
     }
 
-    /** Implements {@code BackupService.PauseCommits}. */
+    /**
+     * Delays the commits of all transactions while a backup determines its end offsets. A duration of 0 ends the pause.
+     * Requires a super user. Fails with {@code INVALID_REQUEST} if the duration exceeds 30,000 ms, or if the cluster's
+     * feature level is too low.
+     */
     public CompletionStage<PauseCommitsResponse> pauseCommits(PauseCommitsRequest request, RequestContext context) {
         long millis = Integer.toUnsignedLong(request.getDurationMillis());
         return access.asSuperUser(context, "pause-commits", Map.of("durationMillis", millis), () -> {
@@ -190,7 +227,10 @@ public final class TransactionApi {
     // The steps of Kafka's protocol.
 
     /**
-     * Takes over a transactional id, and aborts its open transaction.
+     * Takes over a transactional id, fences its earlier producers, and aborts its open transaction. Fails with
+     * {@code PRODUCER_FENCED}, {@code TRANSACTION_LIMIT_REACHED}, {@code CONCURRENT_TRANSACTIONS} if the previous
+     * transaction does not complete in time, or {@code INVALID_REQUEST} if the timeout is not between 1 ms and
+     * {@code millrace.transactions.max-timeout}.
      *
      * @param previous the caller's latest identity; if present, a caller that has been fenced stays fenced (KIP-360)
      */
@@ -209,9 +249,15 @@ public final class TransactionApi {
     }
 
     /**
-     * Adds all partitions to the producer's transaction, or none.
+     * Adds all partitions to the producer's transaction, or none. Also requires {@code WRITE} on their topics.
      *
-     * @return the partitions that are denied or do not exist; nothing was added unless this is empty
+     * <p>The stage fails with {@code PRODUCER_FENCED}, {@code UNKNOWN_TRANSACTIONAL_ID},
+     * {@code TRANSACTION_LIMIT_REACHED} or {@code CONCURRENT_TRANSACTIONS}. If the transaction has ended, it fails with
+     * {@code TRANSACTION_ABORTED} or {@code INVALID_TRANSACTION_STATE}.
+     *
+     * @return the errors of single partitions: {@code NOT_AUTHORIZED}, {@code UNKNOWN_TOPIC},
+     *     {@code UNKNOWN_PARTITION}, or {@code INVALID_TOPIC_NAME} for an internal topic; nothing was added unless this
+     *     is empty
      */
     public CompletionStage<Map<NamedPartition, ApiError>> addPartitions(
             TransactionalProducer producer, List<NamedPartition> partitions, RequestContext context) {
@@ -241,7 +287,10 @@ public final class TransactionApi {
                 : CompletableFuture.completedFuture(errors);
     }
 
-    /** Adds a group's offsets to the producer's transaction. */
+    /**
+     * Adds a group's offsets to the producer's transaction. Also requires {@code READ} on the group. The stage fails
+     * like that of {@link #addPartitions}.
+     */
     public CompletionStage<Void> addGroup(TransactionalProducer producer, String group, RequestContext context) {
         require(context, Operation.WRITE, producer.transactionalId());
         access.require(context, Operation.READ, Resource.group(group));
@@ -258,6 +307,8 @@ public final class TransactionApi {
 
     /**
      * Ends a transaction. The stage completes when the decision is durable, which is before the markers are written.
+     * Fails like {@link #commitTransaction} or {@link #abortTransaction}. Without {@code bumpEpoch}, it also fails with
+     * {@code INVALID_TRANSACTION_STATE} if there is no transaction to end.
      *
      * @param bumpEpoch whether the producer's next transaction has a new epoch (KIP-890)
      * @return the identity for the next transaction, or empty if the producer has been fenced since the end
@@ -280,7 +331,11 @@ public final class TransactionApi {
                         : Optional.empty());
     }
 
-    /** Returns the coordinator of a transactional id. The first call in a cluster creates {@code __transactions}. */
+    /**
+     * Returns the coordinator of a transactional id. The first call in a cluster creates {@code __transactions}.
+     * Requires {@code DESCRIBE} on the transactional id. Fails with {@code COORDINATOR_UNAVAILABLE} also if the
+     * coordinator lacks the caller's listener.
+     */
     public CompletionStage<CoordinatorAddress> coordinatorOf(String id, RequestContext context) {
         require(context, Operation.DESCRIBE, id);
         return coordinators.coordinatorOf(id, deadline(context)).thenApply(partition -> leaders.advertisedLeader(
@@ -292,7 +347,7 @@ public final class TransactionApi {
                         .asException()));
     }
 
-    /** Lists the transactional ids that this broker coordinates and that the caller may describe. */
+    /** Like {@link #listTransactions}, but returns only the transactional ids that this broker coordinates. */
     public CompletionStage<List<TransactionDescription>> listLocal(RequestContext context) {
         return listTransactions(ListTransactionsRequest.getDefaultInstance(), context)
                 .thenApply(all -> all.getTransactionsList().stream()
@@ -300,7 +355,11 @@ public final class TransactionApi {
                         .toList());
     }
 
-    /** Returns the producers of a partition, as its leader knows them. Kafka's tools also ask the followers. */
+    /**
+     * Returns the producers of a partition, as its leader knows them. Any broker serves the call, because Kafka's tools
+     * also ask the followers. Requires only {@code READ} on the topic. Fails with {@code UNKNOWN_TOPIC},
+     * {@code UNKNOWN_PARTITION}, {@code NO_LEADER} or {@code REPLICA_FAILED}.
+     */
     public CompletionStage<List<ActiveProducer>> describeProducers(
             String topic, int partition, RequestContext context) {
         access.require(context, Operation.READ, Resource.topic(topic));
