@@ -22,10 +22,10 @@ import java.util.function.Supplier;
  * <pre>
  *  CLAIMING → CLAIMING  no metadata leader, no outcome in time, or the epoch is taken: retry after a backoff
  *  CLAIMING → ACTIVE    the claim was applied
- *  CLAIMING → FENCED   while a controller was claiming again, another broker claimed a later epoch
+ *  CLAIMING → FENCED    while a controller was claiming again, another broker claimed a later epoch
  *  ACTIVE   → CLAIMING  the outcome of a proposal is unknown
- *  ACTIVE   → FENCED   another controller holds a later epoch
- *  FENCED  → CLAIMING  after a pause that lets the other controller establish itself
+ *  ACTIVE   → FENCED    another controller holds a later epoch
+ *  FENCED   → CLAIMING  after a pause that lets the other controller establish itself
  * </pre>
  *
  * <p>A deposed controller does not stop, because Cluster Singleton would not start another one. If it still runs after
