@@ -24,21 +24,29 @@ import org.slf4j.LoggerFactory;
 /**
  * The writer of the remote logs in one store. All methods block. Thread-safe.
  *
+ * <p>A partition's leader changes its remote log in rounds. {@link #prepare} writes new objects and a new manifest, the
+ * leader commits a pointer to that manifest through Raft, and {@link #collect} deletes the objects that are no longer
+ * needed. The key of each object contains the generation of the round that wrote it.
+ *
  * <p>One rule makes deletion safe. A manifest refers only to objects of its own generation and to those of the
  * committed manifest that it was derived from. <b>An object that is older than a committed manifest, and is not
- * reachable from it, can therefore never become reachable.</b> This holds whichever broker deletes it, and however late.
+ * reachable from it, can therefore never become reachable.</b> Any broker may delete such an object at any later time,
+ * even if it is no longer the leader.
  */
 public final class Archiver {
-    /** The references in a page. A million objects need three levels of pages. */
+    /** The number of references in a page. With 64, a million data objects need three levels of pages. */
     public static final int PAGE_REFS = 64;
 
-    /** A partition uploads nothing while it sweeps, so a long sweep is spread over several rounds. */
+    /**
+     * The limit on deletions in one sweep. A partition uploads nothing during a sweep, so a large amount of garbage is
+     * deleted over several rounds.
+     */
     static final int SWEEP_DELETIONS_MAX = 256;
 
     private static final Logger LOG = LoggerFactory.getLogger(Archiver.class);
     private static final int KEY_BYTES_MAX = 1_024;
 
-    /** The signal that ends a listing early. */
+    /** The exception that stops a sweep at its limit, because a listing of the store has no other way to end early. */
     private static final class SweepLimitException extends RuntimeException {
         private static final long serialVersionUID = 1;
     }
@@ -53,18 +61,27 @@ public final class Archiver {
         this.pageRefs = pageRefs;
     }
 
-    /** See {@link RemoteLog#prepare}. Reading the index and the manifest back shows that they are readable. */
+    /**
+     * Applies retention, uploads at most one data object, and writes the next manifest. It deletes nothing. See
+     * {@link RemoteLog#prepare}.
+     *
+     * <p>The new index and the new manifest are read back from the store, so that the leader never commits a pointer to
+     * metadata that cannot be read.
+     */
     public RemoteLog.Prepared prepare(RemotePartition partition, UploadRound round, LocalBatches local)
             throws IOException {
         String directory = partition.directory();
         ManifestPointer base = round.base();
-        // Deleting all uploaded records must work even if their manifest is damaged.
+        // If all uploaded records are deleted, the round starts from an empty manifest without reading the old one.
+        // An operator can therefore recover from a damaged manifest by deleting its records.
         boolean discardsAll = base != null && round.logStartOffset() >= base.endOffset();
         RemoteManifest previous =
                 base == null ? initial(partition) : discardsAll ? empty(partition) : committed(partition, base);
         ManifestEditor editor = new ManifestEditor(reader, previous);
         editor.applyRetention(round);
         editor.copyInheritedPages(store, directory, round.generation());
+        // A running source may have deleted a page since its manifest was read. That is not damage, so the round fails,
+        // and the next one starts from the source's newer manifest.
         if (base == null && editor.damage().isPresent() && initial(partition).startOffset() > previous.startOffset()) {
             throw new IOException("the retention of the source topic has deleted a page during the restore");
         }
@@ -90,6 +107,7 @@ public final class Archiver {
                 first.map(ObjectRef::sizeBytes).orElse(0L),
                 first.map(ObjectRef::maxTimestampMillis).orElse(0L),
                 key);
+        // Inherited objects are in another directory. They belong to another cluster, so this one never deletes them.
         List<String> garbage = Stream.concat(
                         Stream.ofNullable(base).map(ManifestPointer::key), editor.garbage().stream())
                 .filter(unneeded -> unneeded.startsWith(directory))
@@ -102,6 +120,10 @@ public final class Archiver {
         return new RemoteManifest(partition.topic(), 0, 0, List.of());
     }
 
+    /**
+     * Returns the manifest from which a new remote log starts. For a restored topic, this is the latest manifest of the
+     * source partition. Otherwise it is empty.
+     */
     private RemoteManifest initial(RemotePartition partition) throws IOException {
         String source = partition.sourceDirectory().orElse(null);
         if (source == null) {
@@ -118,8 +140,11 @@ public final class Archiver {
     }
 
     /**
-     * Returns the manifest of a committed pointer. After a disaster recovery (decision 056), the pointer belongs to the
-     * old cluster, whose lost leader may have replaced that manifest. Its successor describes the same records.
+     * Returns the manifest that a committed pointer refers to.
+     *
+     * <p>After a disaster recovery (decision 056), the pointer can name a manifest in the old cluster's directory. The
+     * old leader may have replaced and deleted that manifest before it was lost. This method then uses the latest
+     * manifest in that directory, which describes the same records, and cuts it off at the pointer's end offset.
      */
     public RemoteManifest committed(RemotePartition partition, ManifestPointer pointer) throws IOException {
         try {
@@ -137,7 +162,11 @@ public final class Archiver {
         }
     }
 
-    /** See {@link RemoteLog#collect}. */
+    /**
+     * Deletes the objects that a committed manifest no longer needs. See {@link RemoteLog#collect}. If the round found
+     * a damaged page, this method throws only after the deletions, so that the damage is reported without blocking
+     * them.
+     */
     public UploadScheduler.Outcome collect(RemotePartition partition, RemoteLog.Prepared committed) throws IOException {
         for (String key : committed.garbage()) {
             store.delete(key);
@@ -150,7 +179,12 @@ public final class Archiver {
         return UploadScheduler.Outcome.COMPLETE;
     }
 
-    /** Deletes unreachable objects. Returns false if it has stopped at its limit. */
+    /**
+     * Lists the partition's directory, and deletes the objects that are older than the committed manifest and are not
+     * reachable from it. Failed rounds and expired pages leave such objects behind.
+     *
+     * @return false if it has stopped at {@link #SWEEP_DELETIONS_MAX}, so that another sweep is needed
+     */
     private boolean sweep(RemotePartition partition, RemoteLog.Prepared committed) throws IOException {
         RemoteManifest manifest = reader.manifest(committed.pointer().key());
         AtomicInteger deleted = new AtomicInteger();
@@ -173,6 +207,10 @@ public final class Archiver {
         }
     }
 
+    /**
+     * Returns whether the manifest refers to an object, directly or through pages. The key contains the object's base
+     * offset, so only the path to that offset needs to be read. An older manifest is never reachable.
+     */
     private boolean isReachable(RemoteManifest manifest, String key, ObjectKeys.Name name) throws IOException {
         return name.baseOffset().isPresent()
                 && reader.pathTo(manifest, name.baseOffset().getAsLong()).stream()
@@ -180,9 +218,11 @@ public final class Archiver {
     }
 
     /**
-     * Deletes the objects of a cluster's deleted topics, except those from which a topic in the store was restored.
+     * Deletes the objects of a cluster's deleted topics. It keeps those of a topic from which another topic in the
+     * store was restored, because a restore does not copy the records.
      *
-     * @param isDeleted must be false for a topic that is newer than the caller's metadata
+     * @param isDeleted must return false for a topic that is newer than the caller's metadata. Such a topic is missing
+     *     from that metadata, but has not been deleted.
      */
     public void collectDeletedTopics(String clusterId, Predicate<ObjectKeys.Topic> isDeleted) throws IOException {
         List<String> deleted = topicDirectories(clusterId + "/", isDeleted);
@@ -200,13 +240,20 @@ public final class Archiver {
         }
     }
 
-    /** Protects a source from {@link #collectDeletedTopics} for as long as the restored topic's directory exists. */
+    /**
+     * Writes the object that names the source of a restored topic. {@link #collectDeletedTopics} keeps the source's
+     * objects for as long as this object exists.
+     */
     void recordSource(String topicDirectory, String sourceDirectory) throws IOException {
         byte[] bytes = sourceDirectory.getBytes(StandardCharsets.UTF_8);
         store.put(ObjectKeys.source(topicDirectory), bytes, bytes.length);
     }
 
-    /** Costs two requests for each topic of the other clusters. A cluster cannot restore its own topics. */
+    /**
+     * Maps the directory of each source topic to the directory of one topic that was restored from it. This costs two
+     * requests for each topic of the other clusters. The caller's own cluster is skipped, because a cluster cannot
+     * restore its own topics.
+     */
     private Map<String, String> copiesBySource(String ownClusterId) throws IOException {
         Map<String, String> copies = new HashMap<>();
         for (String cluster : store.directories("")) {

@@ -15,15 +15,21 @@ import java.util.Set;
 import java.util.zip.CRC32C;
 
 /**
- * An entry of a data object's index. A block is the unit of download and of checksums. It holds unchanged record
- * batches, followed by one bit for each, which is set if the batch belongs to an aborted transaction.
+ * An entry of a data object's index, which describes one block. A block is the unit of downloads and checksums. It
+ * holds unchanged record batches, followed by one flag bit for each batch. The bit is set if the batch belongs to an
+ * aborted transaction.
  *
  * @param endOffset the offset after the last batch
+ * @param position the position of the block in its object, in bytes
+ * @param checksum the CRC32C of the batches and the flags
  */
 record Block(long endOffset, long maxTimestampMillis, int position, int batchBytes, int flagBytes, int checksum) {
     static final int ENTRY_BYTES = 32;
 
-    /** The limit on the batches of a block, unless it has only one. It equals the usual size of a fetch. */
+    /**
+     * The limit on the total size of a block's batches. A larger batch gets a block of its own. The limit equals the
+     * usual size of a fetch, so that a fetch downloads little that it does not return.
+     */
     static final int BATCH_BYTES = 1 << 20;
 
     int sizeBytes() {
@@ -63,7 +69,10 @@ record Block(long endOffset, long maxTimestampMillis, int position, int batchByt
         return blocks;
     }
 
-    /** Returns the batches of this block's bytes from an offset on: at least one, and then up to a size. */
+    /**
+     * Returns batches from the downloaded bytes of this block, starting with the first that ends after {@code offset}.
+     * The first batch is returned even if it is larger than {@code maxBytes}.
+     */
     RemoteLog.Batches slice(byte[] bytes, long offset, int maxBytes) {
         BitSet flags = BitSet.valueOf(ByteBuffer.wrap(bytes, batchBytes, flagBytes));
         Set<Long> aborted = new HashSet<>();
@@ -84,7 +93,8 @@ record Block(long endOffset, long maxTimestampMillis, int position, int batchByt
                 aborted.add(batch.baseOffset());
             }
         }
-        // A response is charged only for its own size, so a small one must not keep the whole block in memory.
+        // A view keeps the whole block in memory, but a response is charged only for its own size. A small slice is
+        // therefore copied.
         Payload view = Payload.wrap(bytes, from, size);
         return new RemoteLog.Batches(
                 LogSlice.of(size < batchBytes / 2 ? Payload.wrap(view.toByteArray()) : view),

@@ -11,9 +11,15 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 
-/** The builder of one data object in memory: its {@link Block}s, and then their index. Confined to one thread. */
+/**
+ * The builder of one data object in memory. It writes the {@link Block}s, followed by their index. Confined to one
+ * thread.
+ */
 final class DataObjectWriter {
-    /** Reused, because a large array for each upload would fill the old generation. Idle upload threads end. */
+    /**
+     * The buffer of each upload thread. It is reused, because a new large array for each upload would fill the old
+     * generation of the heap. An idle upload thread ends, which releases its buffer.
+     */
     private static final ThreadLocal<byte[]> BUFFER = ThreadLocal.withInitial(() -> new byte[0]);
 
     private final List<Block> blocks = new ArrayList<>();
@@ -32,7 +38,10 @@ final class DataObjectWriter {
         this.objectBytes = objectBytes;
     }
 
-    /** Copies batches until the object is full or has reached an offset, which is the end of a batch. */
+    /**
+     * Copies batches from the local log until the object is full or has reached {@code limitOffset}, which must be the
+     * end of a batch.
+     */
     void fill(LocalBatches local, long limitOffset) throws IOException {
         while (hasRoom(limitOffset)) {
             long before = endOffset;
@@ -74,7 +83,7 @@ final class DataObjectWriter {
         blockMillisMax = Long.MIN_VALUE;
     }
 
-    /** Completes and stores the object, which must have a batch. */
+    /** Appends the index and uploads the object. The object must contain at least one batch. */
     ObjectRef upload(ObjectStore store, String directory, Generation generation) throws IOException {
         endBlock();
         blocks.forEach(block -> block.writeTo(reserve(Block.ENTRY_BYTES)));

@@ -10,7 +10,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.LongStream;
 
-/** The next manifest of a partition, while a round builds it. It reads and writes pages. Confined to one thread. */
+/**
+ * The builder of a partition's next manifest, which starts as a copy of the previous one. Confined to one thread.
+ *
+ * <p>A manifest lists references in offset order. Each refers to a data object (level 0) or to a page, which is an
+ * object that lists references of the next lower level. The editor reads and writes pages, but deletes nothing, because
+ * the previous manifest stays valid until the new one is committed.
+ */
 final class ManifestEditor {
     private final RemoteReader reader;
     private final List<ObjectRef> refs;
@@ -27,7 +33,12 @@ final class ManifestEditor {
         this.endOffset = base.endOffset();
     }
 
-    /** Removes the objects that precede the log start offset or have expired, oldest first. */
+    /**
+     * Removes the objects that precede the log start offset or exceed the retention limits, oldest first.
+     *
+     * <p>If a page comes first and cannot be removed as a whole, it is replaced with its references, because some of
+     * them may have expired. Afterwards, the first reference is therefore a data object, unless a page is damaged.
+     */
     void applyRetention(UploadRound round) throws IOException {
         startOffset = Math.max(startOffset, round.logStartOffset());
         endOffset = Math.max(endOffset, startOffset);
@@ -37,13 +48,15 @@ final class ManifestEditor {
             if (first.endOffset() <= startOffset
                     || round.retention().allowsDeleting(first.maxTimestampMillis(), bytesLeft, round.nowMillis())) {
                 garbage.add(refs.remove(0).key());
-                needsSweep |= first.level() > 0; // A page can cover any number of objects, so it is not expanded.
+                // A page can cover any number of objects. A later sweep finds them, which keeps this round short.
+                needsSweep |= first.level() > 0;
                 startOffset = Math.max(startOffset, first.endOffset());
             } else if (first.level() > 0) {
                 try {
                     expand(0);
                 } catch (DamagedObjectException e) {
-                    damage = Optional.of(e); // The page stays until all of its records have expired.
+                    // The page's objects are unknown, so retention stops here until the whole page can be removed.
+                    damage = Optional.of(e);
                     return;
                 }
             } else {
@@ -52,7 +65,10 @@ final class ManifestEditor {
         }
     }
 
-    /** Removes everything from an offset on, at which an object once ended. */
+    /**
+     * Removes the references from an offset on. The offset must be the end offset of an earlier manifest of this log,
+     * so that it does not lie inside a data object.
+     */
     void endAt(long offset) throws IOException {
         while (!refs.isEmpty() && refs.get(refs.size() - 1).endOffset() > offset) {
             ObjectRef last = refs.get(refs.size() - 1);
@@ -66,12 +82,19 @@ final class ManifestEditor {
         endOffset = offset;
     }
 
+    /** Replaces the page at a position with the references that it lists. */
     private void expand(int position) throws IOException {
         refs.addAll(position + 1, reader.children(refs.get(position)));
         garbage.add(refs.remove(position).key());
     }
 
-    /** Copies the pages of other directories, because their owner deletes a page before all of its data objects. */
+    /**
+     * Copies the pages that a restored or recovered partition has inherited into its own directory. Data objects are
+     * not copied.
+     *
+     * <p>The source partition may still be running. Its retention deletes a page as soon as it has expanded that page,
+     * while most of the page's data objects still exist. Without a copy, this partition could no longer find them.
+     */
     void copyInheritedPages(ObjectStore store, String directory, Generation generation) throws IOException {
         copyPages(refs, store, directory, generation);
     }
@@ -99,7 +122,15 @@ final class ManifestEditor {
         endOffset = object.endOffset();
     }
 
-    /** Replaces the last references with a page while they fill one, as a counter carries. The first one stays. */
+    /**
+     * Groups the newest references into pages, which keeps the size of the manifest logarithmic in the number of data
+     * objects.
+     *
+     * <p>If the last {@code pageRefs} references have the same level, they are replaced with one page of the next
+     * level. That page can complete a group on its own level, so the step repeats. The first reference is never put
+     * into a page, because the manifest pointer needs the size and the timestamp of the oldest data object for
+     * retention.
+     */
     void spill(int pageRefs, ObjectStore store, String directory, Generation generation) throws IOException {
         while (refs.size() > pageRefs) {
             List<ObjectRef> tail = refs.subList(refs.size() - pageRefs, refs.size());
@@ -129,7 +160,7 @@ final class ManifestEditor {
                 bytes.length,
                 Block.checksum(bytes, 0, bytes.length));
         store.put(page.key(), bytes, bytes.length);
-        var unused = reader.children(page); // verifies the upload
+        var unused = reader.children(page); // Reading the page back verifies the upload.
         return page;
     }
 
@@ -142,10 +173,12 @@ final class ManifestEditor {
         return endOffset;
     }
 
+    /** Returns the keys of the removed objects and expanded pages. They may be deleted only after the commit. */
     List<String> garbage() {
         return garbage;
     }
 
+    /** Returns whether a whole page was removed. The objects below it are not in {@link #garbage()}. */
     boolean needsSweep() {
         return needsSweep;
     }

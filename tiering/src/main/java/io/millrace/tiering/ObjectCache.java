@@ -16,14 +16,17 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 
 /**
- * A bounded cache of verified parts of objects. Objects never change, so nothing in it can be stale. Concurrent readers
- * of one part share its download. Thread-safe.
+ * A bounded cache of verified and parsed parts of objects. Objects never change, so an entry cannot become stale.
+ * Concurrent readers of one part share its download. Thread-safe.
  */
 final class ObjectCache<V> {
-    /** About the memory of a key and its bookkeeping. */
+    /** The approximate heap size of an entry without its value. */
     private static final int ENTRY_OVERHEAD_BYTES = 512;
 
-    /** A range of an object. Without a checksum, the length is only a limit, and the parser verifies the bytes. */
+    /**
+     * A range of bytes in an object. A manifest's size and checksum are not known before it is read. Its part therefore
+     * has no checksum, its length is only an upper limit, and the parser must verify the bytes.
+     */
     record Part(String key, long position, int length, OptionalInt checksum) {
         boolean matches(byte[] bytes) {
             return checksum.isEmpty()
@@ -46,7 +49,12 @@ final class ObjectCache<V> {
                 .build();
     }
 
-    /** @param parser throws IllegalArgumentException if the bytes are corrupt */
+    /**
+     * Returns a part, and downloads it unless it is cached or is being prefetched.
+     *
+     * @param parser throws IllegalArgumentException if the bytes are corrupt
+     * @throws DamagedObjectException if the object is missing or the part is corrupt
+     */
     V get(Part part, Function<byte[], V> parser) throws IOException {
         CompletableFuture<?> prefetch = prefetches.get(part);
         if (prefetch != null) {
@@ -59,7 +67,11 @@ final class ObjectCache<V> {
         }
     }
 
-    /** Downloads adjacent parts of one object with one request. Errors are left for {@link #get} to report. */
+    /**
+     * Downloads adjacent parts of one object with one request. A request covers a single range, so it takes only the
+     * first run of parts that are neither cached nor being prefetched. Errors are ignored, because {@link #get}
+     * downloads a missing part again and reports the error then.
+     */
     void prefetch(List<Part> adjacent, Function<byte[], V> parser) {
         CompletableFuture<Boolean> done = new CompletableFuture<>();
         List<Part> parts = new ArrayList<>();

@@ -8,7 +8,10 @@ import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The layout of a store: {@code CLUSTER/TOPIC/ID-UUID/PARTITION/KIND/NAME}. A directory ends with a slash. */
+/**
+ * The keys of the objects in a store, which have the form {@code CLUSTER/TOPIC/ID-UUID/PARTITION/KIND/NAME}. A
+ * directory is a key prefix that ends with a slash.
+ */
 public final class ObjectKeys {
     static final String MANIFESTS = "manifests/";
     static final String PAGES = "pages/";
@@ -18,7 +21,7 @@ public final class ObjectKeys {
             Pattern.compile("(?:manifests|pages|data)/(?:(\\d{19})-\\d{19}-)?(\\d{1,18})-(\\d{1,18})");
     private static final Pattern TOPIC = Pattern.compile("[^/]+/([^/]+)/(\\d{1,18})-[0-9a-f-]{36}/");
 
-    /** What a key says about its object. A manifest has no base offset. */
+    /** The fields that are encoded in an object's key. The key of a manifest has no base offset. */
     record Name(Generation generation, OptionalLong baseOffset) {}
 
     /** The topic of a directory. The id is unique within its cluster. */
@@ -42,12 +45,15 @@ public final class ObjectKeys {
         return topicDirectory + partition + "/";
     }
 
-    /** Returns the object in which a restored topic names the directory of its source. */
+    /** Returns the key of the object that contains the directory from which a topic was restored. */
     static String source(String topicDirectory) {
         return topicDirectory + "source";
     }
 
-    /** Returns false for directories of the file system, such as {@code lost+found/} and {@code .snapshot/}. */
+    /**
+     * Returns whether a top-level directory can belong to a cluster. A store in a file system can also have others,
+     * such as {@code lost+found/} and {@code .snapshot/}.
+     */
     static boolean isClusterDirectory(String directory) {
         return directory.matches("[\\w-]+/");
     }

@@ -4,12 +4,13 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * A reference to a range of a remote log: a data object at level 0, or a page of references one level lower.
+ * A reference to the object that covers a range of offsets in a remote log.
  *
+ * @param level 0 for a data object. Otherwise the object is a page, which lists references of the next lower level.
  * @param endOffset exclusive
  * @param sizeBytes the size of all data objects in the range
- * @param indexBytes the size of the index at the end of a data object, or the size of a page
- * @param checksum the CRC32C of those bytes
+ * @param indexBytes the size of the index at the end of a data object, or the size of a whole page
+ * @param checksum the CRC32C of that index or page
  */
 public record ObjectRef(
         String key,
@@ -31,7 +32,12 @@ public record ObjectRef(
         }
     }
 
-    /** Throws IllegalArgumentException unless the references cover a range without gaps, overlaps or a surplus. */
+    /**
+     * Checks that the references cover a range of offsets in order, without gaps or overlaps. The first reference may
+     * start before the range, but none may lie entirely outside it.
+     *
+     * @throws IllegalArgumentException if they do not
+     */
     static void checkCover(List<ObjectRef> refs, long startOffset, long endOffset) {
         long next =
                 refs.isEmpty() ? startOffset : Math.min(startOffset, refs.get(0).baseOffset());

@@ -16,8 +16,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * The threads of remote reads, shared fairly among topics. A response for several partitions waits for its slowest
- * read. After a timeout, reads therefore fail at once, while one of them at a time tests the store. Thread-safe.
+ * The thread pool for remote reads, which topics share fairly. Thread-safe.
+ *
+ * <p>A fetch of several partitions waits for its slowest read, so a store that hangs would also delay local records.
+ * After one read has timed out, the pool therefore fails new reads immediately. It runs one of them at a time in the
+ * background as a probe, and accepts reads again as soon as the store responds.
  */
 final class ReadPool {
     private static final int THREADS = 16;

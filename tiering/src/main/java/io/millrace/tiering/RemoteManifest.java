@@ -4,17 +4,21 @@ import java.util.List;
 import java.util.SortedMap;
 
 /**
- * The immutable description of a partition's remote log. Older references are grouped into a tree of pages, so its size
- * is logarithmic in the number of objects. The first reference is a data object, or a damaged page.
+ * The immutable description of a partition's remote log. Older references are grouped into a tree of pages, so the size
+ * of a manifest is logarithmic in the number of data objects. The first reference is a data object, unless it is a
+ * damaged page that retention could not expand.
  *
  * @param startOffset the first readable offset, which may be inside the first object
  * @param endOffset exclusive
  */
 public record RemoteManifest(Topic topic, long startOffset, long endOffset, List<ObjectRef> objects) {
-    /** What a restore needs to create the topic. The settings are the topic's overrides. */
+    /** The description from which a restore creates the topic. The settings are the topic's overrides. */
     public record Topic(String name, int partitions, SortedMap<String, String> settings) {}
 
-    /** A restore writes one entry for each 2^31 offsets, so an offset from a store needs a bound. */
+    /**
+     * The limit on offsets. A restore fills the local log with one empty batch for every 2^31 offsets, so a manifest
+     * with an arbitrarily large offset could make it write billions of entries.
+     */
     private static final long OFFSET_MAX = 1L << 48;
 
     public RemoteManifest {

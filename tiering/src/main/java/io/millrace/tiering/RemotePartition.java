@@ -3,10 +3,10 @@ package io.millrace.tiering;
 import java.util.Optional;
 
 /**
- * The place of one partition in a store.
+ * The location of one partition in a store, with the description of its topic for new manifests.
  *
- * @param topicDirectory from {@link ObjectKeys#topicDirectory}, with this cluster's id
- * @param sourceDirectory the topic directory from which this partition was restored, if it was
+ * @param topicDirectory the result of {@link ObjectKeys#topicDirectory} for this cluster's id
+ * @param sourceDirectory the topic directory from which this partition was restored, or empty if it was not restored
  */
 public record RemotePartition(
         String topicDirectory, int partition, RemoteManifest.Topic topic, Optional<String> sourceDirectory) {

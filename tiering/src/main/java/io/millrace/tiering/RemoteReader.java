@@ -45,15 +45,17 @@ public final class RemoteReader {
     }
 
     /**
-     * Returns the manifest with the highest generation in a partition's directory. It is either the committed one or
-     * was derived from it, and it describes only committed records. Returns empty if the partition wrote nothing.
+     * Returns the manifest with the highest generation in a partition's directory, or empty if the partition has
+     * written nothing. The manifest may be uncommitted. It is still safe to read, because it was derived from a
+     * committed one and describes only committed records.
      */
     public Optional<RemoteManifest> latestManifest(String directory) throws IOException {
         for (int attempt = 1; ; attempt++) {
             try {
                 return findLatestManifest(directory);
             } catch (DamagedObjectException e) {
-                if (attempt == LISTING_ATTEMPTS_MAX) { // A running leader may have replaced it after the listing.
+                // A running leader may have replaced and deleted the manifest after the listing, so list again.
+                if (attempt == LISTING_ATTEMPTS_MAX) {
                     throw e;
                 }
             }
@@ -68,7 +70,7 @@ public final class RemoteReader {
                     latest.headSet(latest.last()).clear();
                 }));
         if (latest.isEmpty()) {
-            // A partition writes a manifest before its first data object.
+            // A partition writes a manifest before its first data object, so any data object proves that it was lost.
             store.forEachKey(directory + ObjectKeys.DATA, key -> {
                 throw new DamagedObjectException(store.urlOf(directory + ObjectKeys.MANIFESTS + "*"), "is missing");
             });
@@ -77,7 +79,10 @@ public final class RemoteReader {
         return Optional.of(manifest(ObjectKeys.manifest(directory, latest.last())));
     }
 
-    /** Reads at least one batch, starting with the first that ends after an offset in the manifest's range. */
+    /**
+     * Reads batches from one block, starting with the first that ends after {@code offset}. The offset must be in the
+     * manifest's range. The first batch is returned even if it is larger than {@code maxBytes}.
+     */
     public RemoteLog.Batches read(RemoteManifest manifest, long offset, int maxBytes) throws IOException {
         Location at = locate(manifest, offset);
         return at.block().slice(download(at), offset, maxBytes);
@@ -109,7 +114,7 @@ public final class RemoteReader {
         return blocks.get(at.part(), bytes -> bytes);
     }
 
-    /** Caches adjacent blocks of one object, unless that fails. */
+    /** Downloads adjacent blocks of one object into the cache. It ignores errors of the store. */
     void prefetch(List<Location> adjacent) {
         blocks.prefetch(adjacent.stream().map(Location::part).toList(), bytes -> bytes);
     }
@@ -134,7 +139,10 @@ public final class RemoteReader {
         return null;
     }
 
-    /** Finds the first record with this timestamp or a later one, from an offset up to an exclusive one. */
+    /**
+     * Finds the first record whose timestamp is at least {@code millis}, among the offsets from {@code fromOffset}
+     * (inclusive) to {@code toOffset} (exclusive).
+     */
     public Optional<OffsetAndTimestamp> findTimestamp(List<ObjectRef> refs, long millis, long fromOffset, long toOffset)
             throws IOException {
         for (ObjectRef ref : refs) {

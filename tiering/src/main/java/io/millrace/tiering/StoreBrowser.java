@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The search for topics and partitions in a store, for restores and offline tools. All methods block. */
+/** A browser that finds topics and partitions in a store, for restores and offline tools. All methods block. */
 public final class StoreBrowser {
     /** Splits a {@link #directoryUrl} into the store, a topic's directory and optionally a partition number. */
     public static final Pattern TOPIC_URL =
@@ -33,9 +33,11 @@ public final class StoreBrowser {
     private static final Pattern DIRECTORY = Pattern.compile("((?!\\.\\.?/)[\\w.-]{1,255}/){0," + TOPIC_DEPTH + "}");
 
     /**
-     * A summary of a partition's latest manifest. {@code firstObjectMillis} is the largest long if it is empty.
+     * A summary of a partition's latest manifest.
      *
-     * @param clusterIds the clusters that own its data objects
+     * @param firstObjectMillis the largest timestamp in the oldest data object, or {@code Long.MAX_VALUE} if there are
+     *     no objects
+     * @param clusterIds the clusters in whose directories the data objects are stored
      */
     public record StoredPartition(
             RemoteManifest.Topic topic,
@@ -44,9 +46,12 @@ public final class StoreBrowser {
             long firstObjectMillis,
             Set<String> clusterIds) {}
 
-    /** A topic's directory, with those partitions that have a manifest. There is at least one. */
+    /** A topic in the store. The map has only the partitions that have a manifest, and is never empty. */
     public record StoredTopic(String directory, String url, NavigableMap<Integer, StoredPartition> partitions) {
-        /** Returns the description with the most partitions, because a topic can only grow. */
+        /**
+         * Returns the most recent description of the topic. The manifests were written at different times, and a topic
+         * can only gain partitions, so the description with the most partitions is used.
+         */
         public RemoteManifest.Topic description() {
             return partitions.values().stream()
                     .map(StoredPartition::topic)
@@ -76,7 +81,10 @@ public final class StoreBrowser {
         return path.endsWith("/") ? path : path + "/";
     }
 
-    /** Returns the topic directories at or below a directory. The store may be rooted anywhere above them. */
+    /**
+     * Returns the topic directories at or below a directory. The store's root may be any directory above the topics,
+     * such as that of one cluster.
+     */
     public List<String> topicDirectories(String directory) throws IOException {
         if (TOPIC_URL.matcher(store.urlOf(directory)).matches()) {
             return List.of(directory);
@@ -91,11 +99,15 @@ public final class StoreBrowser {
     }
 
     /**
-     * Returns the only topic of another cluster that a client's URL and a name select. The URL is never opened or
-     * repeated in an error.
+     * Returns the source of a restore, which is the only topic of another cluster that matches a URL and a name.
      *
-     * @param name empty for any name
-     * @throws IOException also if there is no such topic, or more than one; the message is meant for the user
+     * <p>The URL comes from a client. It is only compared with the URL of this store, and is never opened, so a client
+     * cannot make the broker connect elsewhere. A URL outside this store is not repeated in the error, because it may
+     * contain a secret.
+     *
+     * @param name the topic's name, or empty for any name
+     * @throws IOException if the store fails, or unless exactly one suitable topic matches; the message is meant for
+     *     the user
      */
     public StoredTopic findSource(String url, String name, String ownClusterId) throws IOException {
         String root = store.urlOf("");
@@ -187,7 +199,11 @@ public final class StoreBrowser {
         return new StoredPartition(manifest.topic(), manifest.startOffset(), manifest.endOffset(), millis, owners);
     }
 
-    /** Each cluster owns one range of offsets, so a bisection finds all of them with few reads. */
+    /**
+     * Adds the clusters in whose directories the data objects are stored. Each cluster has written one contiguous range
+     * of offsets. If the first and the last object of a range belong to the same cluster, so do all objects in between,
+     * and their pages need not be read.
+     */
     private void addOwners(List<ObjectRef> refs, Set<String> owners) throws IOException {
         if (refs.isEmpty()) {
             return;
@@ -208,7 +224,8 @@ public final class StoreBrowser {
         try {
             return ref.level() == 0 ? ObjectKeys.clusterOf(ref.key()) : ownerAtEdge(reader.children(ref), first);
         } catch (DamagedObjectException e) {
-            return ObjectKeys.clusterOf(ref.key()); // The other records can still be restored.
+            // Use the owner of the damaged page, so that the other records can still be restored.
+            return ObjectKeys.clusterOf(ref.key());
         }
     }
 }

@@ -34,8 +34,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tiered storage of one broker: its threads, its cache, and what it reports. Uploads and reads have separate
- * threads, and none of them serves a local read or write. Thread-safe.
+ * The tiered storage of one broker, with its threads, its cache and the status of its partitions. Uploads and remote
+ * reads have separate threads. None of these threads serves a local read or write, so a slow store cannot block those.
+ * Thread-safe.
  */
 public final class TieredStorage implements Closeable {
     private static final int PREFETCH_THREADS = 8;
@@ -52,9 +53,9 @@ public final class TieredStorage implements Closeable {
     private final Archiver archiver;
     private final ReadAhead readAhead;
     private final ReadPool reads;
-    /** Each leader has at most one task here, which bounds the queue and lets all partitions take turns. */
+    /** Each leader submits at most one task at a time. That bounds the queue, and lets all partitions take turns. */
     private final ThreadPoolExecutor uploads;
-    /** A sweep can take minutes, so it must not occupy an upload thread. */
+    /** Deletions have their own threads, because a sweep can take minutes and must not delay other uploads. */
     private final ThreadPoolExecutor deletions;
 
     private final ThreadPoolExecutor background = pool("background", 4, Integer.MAX_VALUE);
@@ -92,12 +93,15 @@ public final class TieredStorage implements Closeable {
         return new DefaultThreadFactory("millrace-remote-" + name, true);
     }
 
-    /** Returns the remote log of a local replica. Equal arguments give equal results. */
+    /**
+     * Returns the remote log of a local replica. The results for equal arguments are equal, so a caller can compare
+     * them to detect a change.
+     */
     public RemoteLog logOf(ReplicaId replica, RemotePartition partition) {
         return new PartitionLog(this, replica, partition);
     }
 
-    /** Returns the status of the tiered partitions that this broker leads, which is at most one check old. */
+    /** Returns the status that each tiered partition's leader on this broker reported at its latest periodic check. */
     public Map<ReplicaId, RemoteStatus> leaders() {
         return Collections.unmodifiableMap(leaders);
     }
@@ -110,7 +114,7 @@ public final class TieredStorage implements Closeable {
         });
     }
 
-    /** Keeps the objects of a restored topic's source after that source is deleted. */
+    /** Records the source of a restored topic in the store, so that its objects are kept if the source is deleted. */
     public CompletionStage<?> recordSource(String topicDirectory, String sourceDirectory) {
         return inBackground(() -> {
             archiver.recordSource(topicDirectory, sourceDirectory);
@@ -118,7 +122,9 @@ public final class TieredStorage implements Closeable {
         });
     }
 
-    /** Runs a task that blocks on the store. The caller must bound the number of its tasks. */
+    /**
+     * Runs a task that blocks on the store. The queue is unbounded, so the caller must limit the number of its tasks.
+     */
     public <T> CompletableFuture<T> inBackground(Callable<T> task) {
         return submit(background, task);
     }
@@ -162,8 +168,10 @@ public final class TieredStorage implements Closeable {
         }
 
         /**
-         * A Kafka consumer ignores metadata with a lower leader epoch than a record that it has read (KIP-320), so it
-         * must not see the terms of another cluster. A batch's checksum does not cover this field.
+         * Returns a copy of restored batches in which the leader epoch is 0. The stored epochs are the Raft terms of
+         * another cluster, and can be higher than those of this one. A Kafka consumer that read such an epoch would
+         * ignore this cluster's metadata as stale (KIP-320). The checksum of a batch does not cover the epoch, so it
+         * stays valid.
          */
         private static Batches withoutLeaderEpochs(Batches batches) {
             byte[] copy = batches.slice().chunks().get(0).toByteArray();

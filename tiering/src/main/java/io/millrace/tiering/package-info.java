@@ -1,9 +1,9 @@
 /**
  * Tiered storage (decision 069). {@code docs/reference/remote-format.md} specifies the objects.
  *
- * <p>{@code Archiver} writes and deletes objects, and {@code RemoteReader} reads them. Both are blocking classes over an
- * {@code ObjectStore}, so a simulation or an offline tool can drive them. {@code TieredStorage} gives them a broker's
- * threads, and connects them to the replicas.
+ * <p>{@code Archiver} writes and deletes objects, and {@code RemoteReader} reads them. Both make blocking calls to an
+ * {@code ObjectStore} and have no threads of their own, so a simulation or an offline tool can use them directly.
+ * {@code TieredStorage} runs them on a broker's threads, and connects them to the replicas.
  */
 @NullMarked
 package io.millrace.tiering;
