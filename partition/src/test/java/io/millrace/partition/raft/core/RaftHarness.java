@@ -46,16 +46,13 @@ public final class RaftHarness {
     }
 
     private RaftHarness(int firstVoter, int lastVoter, RaftSettings settings, HardState hardState, long... terms) {
-        TreeSet<NodeId> ids = new TreeSet<>();
-        IntStream.rangeClosed(firstVoter, lastVoter).forEach(i -> ids.add(new NodeId(i)));
-        core = new RaftCore(
-                SELF,
-                Configuration.bootstrap(Membership.ofVoters(ids)),
-                settings,
-                hardState,
-                history(terms),
-                new Random(7),
-                nowMillis);
+        this(SELF, voters(IntStream.rangeClosed(firstVoter, lastVoter).toArray()), settings, hardState, terms);
+    }
+
+    /** Creates any member of a group. The methods that build messages work only if {@code self} is member 1. */
+    RaftHarness(NodeId self, Membership bootstrap, RaftSettings settings, HardState hardState, long... terms) {
+        Configuration atStart = Configuration.bootstrap(bootstrap);
+        core = new RaftCore(self, atStart, settings, hardState, history(terms), new Random(7), nowMillis);
     }
 
     static RaftHarness follower(int voters, long... terms) {
