@@ -20,6 +20,8 @@
   <!-- A module depends only on modules that are listed before it. -->
   <modules>
     <module>protocol</module>
+    <module>common</module>
+    <module>raft</module>
     <module>partition</module>
     <module>store</module>
     <module>tiering</module>
@@ -167,6 +169,16 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-protocol</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-common</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-raft</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -30,6 +30,13 @@
     <!-- The simulator of Raft groups. -->
     <dependency>
       <groupId>io.millrace</groupId>
+      <artifactId>millrace-raft</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.millrace</groupId>
       <artifactId>millrace-partition</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>

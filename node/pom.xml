@@ -56,7 +56,7 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-partition</artifactId>
+      <artifactId>millrace-raft</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

@@ -86,7 +86,7 @@ build_broker_and_cli() {
 broker_and_cli_are_current() {
   local module stamp="$MILLRACE_HOME/target/millrace-built" sources=("$MILLRACE_HOME/pom.xml")
   local broker="$MILLRACE_HOME/broker/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
-  for module in protocol partition store tiering schema controller node coordinator api \
+  for module in protocol common raft partition store tiering schema controller node coordinator api \
     broker{/kafka-messages,} client cli; do
     sources+=("$MILLRACE_HOME/$module/pom.xml" "$MILLRACE_HOME/$module/src/main")
   done

@@ -1,6 +1,6 @@
 package io.millrace.broker;
 
-import io.millrace.partition.pacing.Backoff;
+import io.millrace.common.pacing.Backoff;
 import java.time.Duration;
 
 /**

@@ -11,9 +11,9 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.common.serialization.JacksonSerializable;
+import io.millrace.common.serialization.NamedCborSerializer;
 import io.millrace.controller.api.ControllerCommand;
-import io.millrace.partition.serialization.JacksonSerializable;
-import io.millrace.partition.serialization.NamedCborSerializer;
 import java.io.NotSerializableException;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,6 +68,7 @@ class SerialNamesTest {
         for (JavaClass type : new ClassFileImporter()
                 .withImportOption(new ImportOption.DoNotIncludeTests())
                 .importPackages(
+                        "io.millrace.raft",
                         "io.millrace.partition",
                         "io.millrace.controller",
                         "io.millrace.node",

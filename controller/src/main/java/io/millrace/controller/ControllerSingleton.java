@@ -8,8 +8,8 @@ import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.singleton.ClusterSingletonManager;
 import akka.cluster.singleton.ClusterSingletonManagerSettings;
+import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.api.ControllerCommand;
-import io.millrace.partition.dispatch.ClientDispatchers;
 import java.time.Duration;
 import java.util.Optional;
 

@@ -1,6 +1,6 @@
 package io.millrace.controller;
 
-import io.millrace.partition.pacing.Backoff;
+import io.millrace.common.pacing.Backoff;
 import java.time.Duration;
 
 /** The exponential backoff between proposals that the metadata quorum could not accept. */

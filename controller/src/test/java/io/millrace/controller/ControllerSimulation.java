@@ -15,7 +15,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.controller.reassignment.AutoReassignments;
 import io.millrace.controller.reassignment.ReplicaBalanceManager;
-import io.millrace.partition.raft.membership.ReassigningGroup;
+import io.millrace.raft.membership.ReassigningGroup;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;

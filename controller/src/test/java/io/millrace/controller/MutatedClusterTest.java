@@ -2,9 +2,9 @@ package io.millrace.controller;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.sim.MutatedSources;
-import io.millrace.partition.sim.MutatedSources.Patch;
-import io.millrace.partition.sim.Rotation;
+import io.millrace.raft.sim.MutatedSources;
+import io.millrace.raft.sim.MutatedSources.Patch;
+import io.millrace.raft.sim.Rotation;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -21,7 +21,7 @@ class MutatedClusterTest {
 
     private static final String CLUSTER = "io.millrace.controller.metadata.ClusterMetadata";
     private static final String TOPIC = "io.millrace.controller.metadata.TopicMetadata";
-    private static final String HARD_STATE = "io.millrace.partition.raft.message.HardState";
+    private static final String HARD_STATE = "io.millrace.raft.message.HardState";
 
     record Mutant(String name, List<Patch> patches) {
         @Override
@@ -34,7 +34,7 @@ class MutatedClusterTest {
             new Mutant(
                     "a surplus voter is never demoted",
                     List.of(new Patch(
-                            "io.millrace.partition.raft.membership.ReassignmentPlanner",
+                            "io.millrace.raft.membership.ReassignmentPlanner",
                             "if (!hasSurplusVoter()) {",
                             "if (!hasSurplusVoter() || keepsLearners) {"))),
             new Mutant(

@@ -3,7 +3,6 @@ package io.millrace.partition;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
-import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
 import com.tngtech.archunit.base.DescribedPredicate;
@@ -20,14 +19,7 @@ import io.millrace.protocol.record.TransactionMarker;
 @AnalyzeClasses(packages = "io.millrace.partition", importOptions = ImportOption.DoNotIncludeTests.class)
 class PurityTest {
 
-    private static final DescribedPredicate<JavaClass> PURE = resideInAnyPackage(
-            "io.millrace.partition.raft.core..",
-            "io.millrace.partition.raft.leader..",
-            "io.millrace.partition.raft.membership..",
-            "io.millrace.partition.raft.message..",
-            "io.millrace.partition.raft.model..",
-            "io.millrace.partition.raft.snapshot..",
-            "io.millrace.partition.producer..");
+    private static final DescribedPredicate<JavaClass> PURE = resideInAnyPackage("io.millrace.partition.producer..");
 
     private static final DescribedPredicate<JavaClass> PLAIN_JAVA = resideInAnyPackage(
             "java.lang",
@@ -44,21 +36,10 @@ class PurityTest {
             .that(PURE)
             .should()
             .onlyDependOnClassesThat(PURE.or(PLAIN_JAVA)
+                    .or(resideInAnyPackage("io.millrace.raft.model"))
                     .or(equivalentTo(TransactionMarker.class))
                     .or(equivalentTo(Bytes.class))
                     .or(equivalentTo(Idempotence.class)));
-
-    /** The metadata quorum runs on the same Raft packages. */
-    @ArchTest
-    static final ArchRule raftDoesNotDependOnPartitionSemantics = noClasses()
-            .that()
-            .resideInAPackage("io.millrace.partition.raft..")
-            .should()
-            .dependOnClassesThat()
-            .resideInAnyPackage(
-                    "io.millrace.partition.replica..",
-                    "io.millrace.partition.producer..",
-                    "io.millrace.partition.hosting..");
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =

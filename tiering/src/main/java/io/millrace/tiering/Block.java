@@ -1,11 +1,11 @@
 package io.millrace.tiering;
 
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;

@@ -1,7 +1,7 @@
 package io.millrace.tiering;
 
-import io.millrace.partition.dispatch.FairExecutor;
-import io.millrace.partition.dispatch.Tenant;
+import io.millrace.common.dispatch.FairExecutor;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,15 +1,15 @@
 package io.millrace.tiering;
 
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.raft.model.Payload;
 import io.millrace.store.ObjectStore;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.Closeable;

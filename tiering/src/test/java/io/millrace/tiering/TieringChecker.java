@@ -1,15 +1,15 @@
 package io.millrace.tiering;
 
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.replica.recovery.PrefixTruncation;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.raft.log.Retention;
+import io.millrace.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,8 +1,5 @@
 package io.millrace.tiering;
 
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.recovery.PrefixTruncation;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
@@ -12,6 +9,9 @@ import io.millrace.partition.replica.remote.UploadScheduler;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.raft.log.Retention;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package io.millrace.api.consume;
 
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
+import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;

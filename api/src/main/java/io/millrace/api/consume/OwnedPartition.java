@@ -2,8 +2,8 @@ package io.millrace.api.consume;
 
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
 import io.millrace.api.memory.OutboundResponse;
+import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchedPartition;

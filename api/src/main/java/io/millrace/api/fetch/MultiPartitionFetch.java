@@ -2,9 +2,9 @@ package io.millrace.api.fetch;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
-import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.record.RecordLimits;
+import io.millrace.raft.log.LogSlice;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

@@ -2,15 +2,15 @@ package io.millrace.api.fetch;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
+import io.millrace.common.pacing.Backoff;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.quota.RateQuota;
-import io.millrace.partition.pacing.Backoff;
-import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.raft.log.LogSlice;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;

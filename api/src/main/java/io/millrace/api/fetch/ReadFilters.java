@@ -1,6 +1,8 @@
 package io.millrace.api.fetch;
 
 import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.common.dispatch.FairExecutor;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.schema.SchemaLookup;
@@ -8,10 +10,8 @@ import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.dispatch.FairExecutor;
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.raft.log.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.raft.log.LogSlice;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;

@@ -2,12 +2,12 @@ package io.millrace.api.fetch;
 
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.RecordLimits;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.model.Payload;
 import java.io.ByteArrayOutputStream;
 import java.util.Iterator;
 

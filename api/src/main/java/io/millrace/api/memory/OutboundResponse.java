@@ -9,7 +9,7 @@ import akka.stream.Outlet;
 import akka.stream.stage.AbstractInOutHandler;
 import akka.stream.stage.GraphStage;
 import akka.stream.stage.GraphStageLogic;
-import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.raft.log.FileSlice;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package io.millrace.api.memory;
 
-import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.common.net.ReceiveMemoryPool;
 
 /**
  * The memory of the small responses that wait in one stream, such as acknowledgements and errors.

@@ -2,9 +2,9 @@ package io.millrace.api.metadata;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

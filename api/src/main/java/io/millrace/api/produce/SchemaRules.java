@@ -1,11 +1,11 @@
 package io.millrace.api.produce;
 
+import io.millrace.common.net.ClientText;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.Bytes;
 import io.millrace.schema.WireFormat;
 import io.millrace.schema.format.Budget;

@@ -1,8 +1,8 @@
 package io.millrace.api.produce;
 
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.dispatch.Tenant;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

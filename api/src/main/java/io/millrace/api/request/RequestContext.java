@@ -1,8 +1,8 @@
 package io.millrace.api.request;
 
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.security.Principal;
 import java.util.OptionalLong;
 

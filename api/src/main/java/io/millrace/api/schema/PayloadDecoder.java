@@ -1,7 +1,7 @@
 package io.millrace.api.schema;
 
+import io.millrace.common.net.ClientText;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.Bytes;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.ParsedSchema;

@@ -1,7 +1,7 @@
 package io.millrace.api.share;
 
+import io.millrace.common.net.ClientText;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.protocol.v1.SettlementFailure;

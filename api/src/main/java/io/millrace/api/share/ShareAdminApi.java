@@ -5,13 +5,13 @@ import static io.millrace.coordinator.share.state.ShareMessages.command;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.state.ShareSettings;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

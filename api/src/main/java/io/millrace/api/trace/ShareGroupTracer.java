@@ -1,6 +1,7 @@
 package io.millrace.api.trace;
 
 import io.millrace.api.share.ShareBackend;
+import io.millrace.common.net.ClientText;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.format.ShareReply.GroupTrace;
@@ -8,7 +9,6 @@ import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.node.routing.PartitionTarget;
-import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;

@@ -1,16 +1,16 @@
 package io.millrace.api.tracing;
 
 import akka.Done;
+import io.millrace.common.net.RateLimitedLog;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.routing.WriteTracer;
-import io.millrace.partition.net.RateLimitedLog;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.WriteTimings;
 import io.millrace.protocol.Bytes;
+import io.millrace.raft.model.Payload;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanBuilder;
 import io.opentelemetry.api.trace.SpanContext;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
 import io.millrace.api.memory.OutboundResponse;
+import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.CommitResult;

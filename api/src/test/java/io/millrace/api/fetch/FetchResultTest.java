@@ -3,8 +3,6 @@ package io.millrace.api.fetch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.routing.PartitionTarget;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
@@ -12,6 +10,8 @@ import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.model.Payload;
 import java.lang.management.ManagementFactory;
 import java.util.Collections;
 import java.util.List;

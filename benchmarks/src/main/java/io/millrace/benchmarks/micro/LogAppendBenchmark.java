@@ -1,14 +1,14 @@
 package io.millrace.benchmarks.micro;
 
-import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.storage.FileStorage;
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.Payload;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;

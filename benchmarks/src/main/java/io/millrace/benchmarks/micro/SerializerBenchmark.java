@@ -1,12 +1,12 @@
 package io.millrace.benchmarks.micro;
 
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.transport.RaftMessageCodec;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.transport.RaftMessageCodec;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

@@ -1,7 +1,7 @@
 package io.millrace.broker.logging;
 
-import io.millrace.partition.net.ClientText;
-import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.common.net.ClientText;
+import io.millrace.common.net.RateLimitedLog;
 import java.util.logging.Handler;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;

@@ -8,7 +8,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.producer.OpenTransaction;
-import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.tiering.ObjectKeys;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
 import io.millrace.broker.TestBroker;
-import io.millrace.partition.raft.log.storage.FileStorage;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;
@@ -24,6 +23,7 @@ import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Transaction;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.raft.log.storage.FileStorage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,8 @@
 package io.millrace.controller.api;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.common.serialization.JacksonSerializable;
+import io.millrace.common.serialization.SerialName;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.liveness.BrokerLiveness;
@@ -9,8 +11,6 @@ import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.SecurityChange;
-import io.millrace.partition.serialization.JacksonSerializable;
-import io.millrace.partition.serialization.SerialName;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;

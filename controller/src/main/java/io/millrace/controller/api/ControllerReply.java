@@ -1,5 +1,7 @@
 package io.millrace.controller.api;
 
+import io.millrace.common.serialization.JacksonSerializable;
+import io.millrace.common.serialization.SerialName;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.metadata.SecurityRejection;
@@ -7,8 +9,6 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.partition.replica.api.TransferFailure;
-import io.millrace.partition.serialization.JacksonSerializable;
-import io.millrace.partition.serialization.SerialName;
 import java.time.Instant;
 import java.util.List;
 import java.util.NavigableMap;

@@ -1,6 +1,6 @@
 package io.millrace.controller.quorum;
 
-import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.raft.runtime.RaftEvent;
 
 /**
  * Tracks what a metadata replica has learned about commits since it started, to decide whether its broker may act on

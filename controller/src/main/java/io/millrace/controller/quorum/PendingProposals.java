@@ -2,7 +2,7 @@ package io.millrace.controller.quorum;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.metadata.MetadataResult;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.raft.model.Entry;
 import java.util.HashMap;
 import java.util.Map;
 

@@ -2,9 +2,9 @@ package io.millrace.controller.quorum;
 
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import io.millrace.common.serialization.JacksonSerializable;
+import io.millrace.common.serialization.SerialName;
 import io.millrace.controller.metadata.MetadataResult;
-import io.millrace.partition.serialization.JacksonSerializable;
-import io.millrace.partition.serialization.SerialName;
 
 /**
  * The outcome of a proposed metadata command. Each proposal gets one, unless the replica fails or a message is lost, so

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.Samples;
 import io.millrace.controller.quorum.MetadataCodec;
-import io.millrace.partition.raft.model.Payload;
+import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;

@@ -3,8 +3,8 @@ package io.millrace.controller.quorum;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.raft.model.Role;
+import io.millrace.raft.runtime.RaftEvent;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
 

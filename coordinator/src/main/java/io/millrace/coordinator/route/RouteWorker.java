@@ -1,5 +1,6 @@
 package io.millrace.coordinator.route;
 
+import io.millrace.common.net.ClientText;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
@@ -23,7 +24,6 @@ import io.millrace.coordinator.transfer.model.WriteResult;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.security.quota.Quotas;
-import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.PartitionKey;

@@ -1,8 +1,8 @@
 package io.millrace.coordinator.runtime;
 
+import io.millrace.common.dispatch.FairQueue;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.capacity.WorkBacklog;
-import io.millrace.partition.dispatch.FairQueue;
-import io.millrace.partition.dispatch.Tenant;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 

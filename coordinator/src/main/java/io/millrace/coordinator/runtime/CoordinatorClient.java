@@ -2,6 +2,7 @@ package io.millrace.coordinator.runtime;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.capacity.Owner;
@@ -11,7 +12,6 @@ import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;

@@ -1,13 +1,13 @@
 package io.millrace.coordinator.runtime;
 
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

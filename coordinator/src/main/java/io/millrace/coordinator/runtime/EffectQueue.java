@@ -1,8 +1,8 @@
 package io.millrace.coordinator.runtime;
 
-import io.millrace.partition.dispatch.FairQueue;
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.pacing.Backoff;
+import io.millrace.common.dispatch.FairQueue;
+import io.millrace.common.dispatch.Tenant;
+import io.millrace.common.pacing.Backoff;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.millrace.coordinator.runtime;
 
-import io.millrace.partition.net.ClientText;
+import io.millrace.common.net.ClientText;
 
 /**
  * A bug that a state machine has detected in the state of one key.

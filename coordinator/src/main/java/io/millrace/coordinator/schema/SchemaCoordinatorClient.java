@@ -1,5 +1,6 @@
 package io.millrace.coordinator.schema;
 
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -15,7 +16,6 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.node.routing.PartitionGateway;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ResolvedSchema;
 import java.util.HashMap;

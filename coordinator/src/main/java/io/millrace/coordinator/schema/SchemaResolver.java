@@ -1,13 +1,13 @@
 package io.millrace.coordinator.schema;
 
+import io.millrace.common.dispatch.FairExecutor;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.coordinator.schema.SchemaLookup.Entry;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
 import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.dispatch.FairExecutor;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.schema.Schemas;
 import io.millrace.schema.format.ParsedSchema;

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.transaction;
 
+import io.millrace.common.net.ClientText;
 import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.GroupCoordinatorClient.PendingTransaction;
@@ -8,7 +9,6 @@ import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.metrics.LedPartitions;
-import io.millrace.partition.net.ClientText;
 import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.PartitionKey;

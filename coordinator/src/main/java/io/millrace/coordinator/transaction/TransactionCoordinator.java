@@ -1,6 +1,7 @@
 package io.millrace.coordinator.transaction;
 
 import com.google.protobuf.Parser;
+import io.millrace.common.net.ClientText;
 import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
@@ -15,7 +16,6 @@ import io.millrace.coordinator.transaction.state.TransactionEffect;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;

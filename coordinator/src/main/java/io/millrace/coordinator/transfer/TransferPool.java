@@ -1,10 +1,10 @@
 package io.millrace.coordinator.transfer;
 
+import io.millrace.common.dispatch.FairExecutor;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.dispatch.FairExecutor;
-import io.millrace.partition.dispatch.Tenant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.dispatch.Tenant;
+import io.millrace.common.dispatch.Tenant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

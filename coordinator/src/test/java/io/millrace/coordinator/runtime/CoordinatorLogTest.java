@@ -2,10 +2,10 @@ package io.millrace.coordinator.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.raft.model.Payload;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.millrace.node.capacity;
 
-import io.millrace.partition.net.ClientText;
+import io.millrace.common.net.ClientText;
 
 /**
  * A snapshot of a {@link Capacity}.

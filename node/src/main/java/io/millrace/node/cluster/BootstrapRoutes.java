@@ -13,7 +13,7 @@ import akka.http.javadsl.unmarshalling.Unmarshaller;
 import akka.management.javadsl.ManagementRouteProvider;
 import akka.management.javadsl.ManagementRouteProviderSettings;
 import com.fasterxml.jackson.core.JsonProcessingException;
-import io.millrace.partition.net.ClientText;
+import io.millrace.common.net.ClientText;
 import io.millrace.protocol.security.Principal;
 import java.util.Optional;
 import java.util.function.Function;

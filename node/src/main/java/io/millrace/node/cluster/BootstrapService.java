@@ -10,7 +10,7 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.DataDirectory;
-import io.millrace.partition.raft.transport.PeerId;
+import io.millrace.raft.transport.PeerId;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Optional;

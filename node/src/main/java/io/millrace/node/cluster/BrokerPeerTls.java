@@ -1,7 +1,7 @@
 package io.millrace.node.cluster;
 
 import io.millrace.node.security.tls.BrokerTls;
-import io.millrace.partition.raft.transport.PeerTls;
+import io.millrace.raft.transport.PeerTls;
 import java.util.OptionalInt;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSession;

@@ -2,7 +2,7 @@ package io.millrace.node.cluster;
 
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.node.storage.ClusterRecord;
-import io.millrace.partition.raft.transport.PeerId;
+import io.millrace.raft.transport.PeerId;
 import java.util.Collections;
 import java.util.Optional;
 import java.util.Set;

@@ -1,6 +1,6 @@
 package io.millrace.node.cluster;
 
-import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.common.net.RateLimitedLog;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.channels.SocketChannel;

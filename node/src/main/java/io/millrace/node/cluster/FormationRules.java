@@ -4,7 +4,7 @@ import io.millrace.controller.metadata.Endpoint;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.KnownMembers;
-import io.millrace.partition.raft.transport.PeerId;
+import io.millrace.raft.transport.PeerId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -5,10 +5,10 @@ import static java.net.HttpURLConnection.HTTP_UNAUTHORIZED;
 
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
+import io.millrace.common.net.ClientText;
+import io.millrace.common.net.RateLimitedLog;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.node.security.tls.BrokerTls;
-import io.millrace.partition.net.ClientText;
-import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertificateIdentity;
 import java.io.IOException;

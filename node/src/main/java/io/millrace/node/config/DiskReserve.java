@@ -1,6 +1,6 @@
 package io.millrace.node.config;
 
-import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.DiskSpace;
 
 /**
  * The disk space to keep free. With less than the reserve free, the state is {@link DiskSpace#LOW}; with less than half

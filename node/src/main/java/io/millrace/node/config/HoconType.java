@@ -5,7 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import io.millrace.controller.setting.SettingType;
-import io.millrace.partition.raft.log.Retention;
+import io.millrace.raft.log.Retention;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

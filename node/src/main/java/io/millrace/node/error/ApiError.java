@@ -1,11 +1,11 @@
 package io.millrace.node.error;
 
-import static io.millrace.partition.net.ClientText.escape;
+import static io.millrace.common.net.ClientText.escape;
 
 import com.google.rpc.Code;
-import io.millrace.partition.net.ClientText;
+import io.millrace.common.net.ClientText;
+import io.millrace.common.serialization.SerialName;
 import io.millrace.partition.replica.api.TransferFailure;
-import io.millrace.partition.serialization.SerialName;
 import io.millrace.protocol.ClusterIdHeader;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.Compression;

@@ -1,6 +1,6 @@
 package io.millrace.node.error;
 
-import io.millrace.partition.net.ClientText;
+import io.millrace.common.net.ClientText;
 import java.util.concurrent.CompletionException;
 
 /**

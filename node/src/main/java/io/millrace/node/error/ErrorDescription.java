@@ -1,6 +1,6 @@
 package io.millrace.node.error;
 
-import static io.millrace.partition.net.ClientText.escape;
+import static io.millrace.common.net.ClientText.escape;
 
 import com.google.rpc.Code;
 import io.millrace.protocol.v1.ErrorReason;

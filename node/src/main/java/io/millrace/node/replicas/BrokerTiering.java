@@ -1,5 +1,6 @@
 package io.millrace.node.replicas;
 
+import io.millrace.common.net.RateLimitedLog;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -11,11 +12,10 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.storage.StartupException;
-import io.millrace.partition.net.RateLimitedLog;
-import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.log.Retention;
 import io.millrace.store.ObjectStore;
 import io.millrace.store.ObjectStores;
 import io.millrace.tiering.ObjectKeys;

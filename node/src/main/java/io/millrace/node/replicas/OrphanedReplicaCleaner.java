@@ -1,10 +1,10 @@
 package io.millrace.node.replicas;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.storage.FileStorage;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.storage.Disk;
+import io.millrace.raft.log.storage.FileStorage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,11 +2,11 @@ package io.millrace.node.routing;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.routing.ReplicaId;
 import java.time.Duration;

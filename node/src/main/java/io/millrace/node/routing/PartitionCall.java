@@ -1,8 +1,8 @@
 package io.millrace.node.routing;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;

@@ -1,9 +1,9 @@
 package io.millrace.node.routing;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.security.Principal;
 import java.util.List;

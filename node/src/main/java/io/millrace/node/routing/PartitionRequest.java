@@ -3,11 +3,11 @@ package io.millrace.node.routing;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.SequencePolicy;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.raft.model.Payload;
 import java.util.OptionalLong;
 
 /** A request from the client API to a partition's leader, or to any of its replicas. */

@@ -7,8 +7,8 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.node.config.DiskReserve;
-import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.protocol.ByteSize;
+import io.millrace.raft.log.storage.DiskSpace;
 import java.io.IOException;
 import java.time.Duration;
 

@@ -1,6 +1,6 @@
 package io.millrace.node.storage;
 
-import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.DiskSpace;
 
 /** The result of the latest disk space check. Thread-safe. */
 public final class DiskReport {

@@ -1,8 +1,8 @@
 package io.millrace.node.storage;
 
 import io.millrace.node.config.DiskReserve;
-import io.millrace.partition.raft.journal.JournalFreeSpace;
 import io.millrace.protocol.ByteSize;
+import io.millrace.raft.journal.JournalFreeSpace;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;

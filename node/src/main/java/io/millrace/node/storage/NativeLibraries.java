@@ -1,8 +1,8 @@
 package io.millrace.node.storage;
 
-import io.millrace.partition.raft.journal.GroupCommitJournal;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionUnavailableException;
+import io.millrace.raft.journal.GroupCommitJournal;
 import io.netty.handler.ssl.OpenSsl;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -2,7 +2,7 @@ package io.millrace.node.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.DiskSpace;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

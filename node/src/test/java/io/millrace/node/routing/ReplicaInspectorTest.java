@@ -9,7 +9,7 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.partition.dispatch.Tenant;
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionStatus;

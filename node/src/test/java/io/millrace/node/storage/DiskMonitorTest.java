@@ -8,7 +8,7 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.node.StartedActor;
 import io.millrace.node.config.DiskReserve;
-import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.DiskSpace;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;

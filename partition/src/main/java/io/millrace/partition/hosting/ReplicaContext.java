@@ -2,16 +2,16 @@ package io.millrace.partition.hosting;
 
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
-import io.millrace.partition.raft.log.cache.CacheBudget;
-import io.millrace.partition.raft.log.cache.OpenLogs;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.runtime.ElectionLimiter;
-import io.millrace.partition.raft.runtime.RaftContext;
-import io.millrace.partition.raft.runtime.ReassignmentThrottle;
-import io.millrace.partition.raft.transport.PeerTransport;
 import io.millrace.partition.routing.PeerRouter;
+import io.millrace.raft.log.cache.CacheBudget;
+import io.millrace.raft.log.cache.OpenLogs;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.storage.Disk;
+import io.millrace.raft.model.RaftSettings;
+import io.millrace.raft.runtime.ElectionLimiter;
+import io.millrace.raft.runtime.RaftContext;
+import io.millrace.raft.runtime.ReassignmentThrottle;
+import io.millrace.raft.transport.PeerTransport;
 import java.util.function.LongSupplier;
 
 /**

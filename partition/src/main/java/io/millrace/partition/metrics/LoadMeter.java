@@ -1,6 +1,6 @@
 package io.millrace.partition.metrics;
 
-import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.raft.log.cache.ReplicaLog;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;

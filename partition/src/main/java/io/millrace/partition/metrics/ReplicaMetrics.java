@@ -1,6 +1,6 @@
 package io.millrace.partition.metrics;
 
-import io.millrace.partition.raft.runtime.RaftMetrics;
+import io.millrace.raft.runtime.RaftMetrics;
 
 /**
  * Metrics callbacks for the replicas of a broker. They run on the replicas' threads once per proposal, message or

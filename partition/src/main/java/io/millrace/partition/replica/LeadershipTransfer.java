@@ -2,14 +2,14 @@ package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
-import io.millrace.partition.raft.leader.RaftStatus;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.runtime.TransferOutcome;
 import io.millrace.partition.replica.api.PartitionCommand.TransferLeadership;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.runtime.RaftCommand;
+import io.millrace.raft.runtime.TransferOutcome;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;

@@ -1,11 +1,11 @@
 package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.leader.RaftStatus;
-import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.runtime.RaftCommand;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,6 +1,6 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.raft.runtime.RaftEvent;
 import java.util.ArrayDeque;
 
 /**

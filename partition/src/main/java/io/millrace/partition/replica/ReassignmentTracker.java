@@ -1,9 +1,9 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.raft.membership.Membership;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.runtime.RaftCommand;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;

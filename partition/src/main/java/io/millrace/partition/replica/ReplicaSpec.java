@@ -1,12 +1,12 @@
 package io.millrace.partition.replica;
 
 import io.millrace.partition.producer.DedupBounds;
-import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.FlushPolicy;
+import io.millrace.raft.log.Retention;
 import java.util.List;
 import java.util.Optional;
 

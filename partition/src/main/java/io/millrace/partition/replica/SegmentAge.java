@@ -1,6 +1,6 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.raft.log.segment.SegmentSummary;
 
 /**
  * The age of the active segment, counted from the first periodic check that found records in it. Record timestamps are

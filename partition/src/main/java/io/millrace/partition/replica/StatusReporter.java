@@ -1,9 +1,9 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.raft.leader.RaftStatus;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 

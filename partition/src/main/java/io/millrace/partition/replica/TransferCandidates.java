@@ -1,8 +1,8 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.leader.RaftStatus;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.millrace.partition.routing;
 
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.routing.MemberId;
-import io.millrace.partition.raft.routing.MemberRouter;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.routing.MemberId;
+import io.millrace.raft.routing.MemberRouter;
 
 /** Routes messages to replicas on any broker. */
 public interface PeerRouter extends MemberRouter {

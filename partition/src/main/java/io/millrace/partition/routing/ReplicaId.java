@@ -1,7 +1,7 @@
 package io.millrace.partition.routing;
 
-import io.millrace.partition.raft.routing.GroupKey;
-import io.millrace.partition.raft.routing.MemberId;
+import io.millrace.raft.routing.GroupKey;
+import io.millrace.raft.routing.MemberId;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 

@@ -1,6 +1,6 @@
 package io.millrace.partition.routing;
 
-import io.millrace.partition.raft.message.Message;
+import io.millrace.raft.message.Message;
 
 /**
  * A message that can be sent to a replica by its {@link ReplicaId} through cluster sharding. Any such message starts

@@ -2,13 +2,13 @@ package io.millrace.partition.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.raft.leader.RaftStatus;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.membership.Membership;
+import io.millrace.raft.message.HardState;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Role;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;

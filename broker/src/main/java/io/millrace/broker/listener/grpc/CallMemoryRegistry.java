@@ -6,7 +6,7 @@ import akka.http.javadsl.model.headers.RawHeader;
 import io.millrace.api.memory.ResponseBacklog;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
-import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.common.net.ReceiveMemoryPool;
 import java.util.Map;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionStage;

@@ -5,7 +5,7 @@ import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.StatusCodes;
 import akka.http.javadsl.model.headers.RawHeader;
-import io.millrace.partition.net.ClientText;
+import io.millrace.common.net.ClientText;
 import java.util.List;
 import java.util.Map;
 

@@ -2,14 +2,14 @@ package io.millrace.broker.listener.net;
 
 import io.millrace.api.request.ConnectionId;
 import io.millrace.api.request.RequestContext;
+import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.config.BrokerSettings.PortLimits;
 import io.millrace.node.config.NamedListener;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.quota.ConnectionQuota;
-import io.millrace.partition.net.EventLoops;
-import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.protocol.security.Principal;
 import io.netty.channel.Channel;

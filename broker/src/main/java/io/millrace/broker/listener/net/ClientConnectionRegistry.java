@@ -1,5 +1,7 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.common.net.RateLimitedLog;
+import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.CapacityUsage;
@@ -7,8 +9,6 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.config.BrokerSettings.PortLimits;
 import io.millrace.node.config.NamedListener;
 import io.millrace.node.security.quota.ConnectionQuota;
-import io.millrace.partition.net.RateLimitedLog;
-import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.Principal;
 import io.netty.channel.Channel;
 import java.net.InetAddress;

@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.common.net.EventLoops;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
 import io.millrace.node.config.NamedListener;
-import io.millrace.partition.net.EventLoops;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;

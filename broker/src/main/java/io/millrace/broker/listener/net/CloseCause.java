@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.partition.net.FrameRejectedException;
+import io.millrace.common.net.FrameRejectedException;
 import java.util.Locale;
 
 /** The reason why the broker rejected or closed a client connection. */

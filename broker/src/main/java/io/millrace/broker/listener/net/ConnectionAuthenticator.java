@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.common.net.EventLoops;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
-import io.millrace.partition.net.EventLoops;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.raft.log.FileSlice;
 import io.netty.channel.FileRegion;
 import io.netty.util.AbstractReferenceCounted;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.capacity.WorkBacklog;
-import io.millrace.partition.dispatch.Tenant;
 import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.partition.net.ReceiveMemoryPool;
-import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.common.net.ReceiveMemoryPool;
+import io.millrace.raft.log.FileSlice;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;

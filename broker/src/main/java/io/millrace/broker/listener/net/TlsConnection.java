@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.partition.net.ClientText;
+import io.millrace.common.net.ClientText;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

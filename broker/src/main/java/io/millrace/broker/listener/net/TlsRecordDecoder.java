@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.partition.net.EventLoops;
-import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.ReceiveMemoryPool;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelDuplexHandler;

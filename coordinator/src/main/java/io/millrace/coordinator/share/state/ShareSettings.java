@@ -3,13 +3,13 @@ package io.millrace.coordinator.share.state;
 import static io.millrace.controller.setting.TextType.oneOf;
 import static io.millrace.controller.setting.TextType.wholeNumbers;
 
+import io.millrace.common.net.ClientText;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.controller.setting.SettingType;
 import io.millrace.controller.setting.TextType;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.net.ClientText;
 import java.time.Duration;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;

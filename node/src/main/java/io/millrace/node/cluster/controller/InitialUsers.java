@@ -2,13 +2,13 @@ package io.millrace.node.cluster.controller;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
+import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.User;
 import io.millrace.node.config.SecuritySettings;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.pacing.Backoff;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -1,6 +1,6 @@
 package io.millrace.node.cluster.membership;
 
-import io.millrace.partition.raft.model.Payload;
+import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.millrace.node.security.quota;
 
+import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
-import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,6 +1,6 @@
 package io.millrace.node.security.quota;
 
-import io.millrace.partition.dispatch.Tenant;
+import io.millrace.common.dispatch.Tenant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;

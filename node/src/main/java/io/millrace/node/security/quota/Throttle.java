@@ -1,10 +1,10 @@
 package io.millrace.node.security.quota;
 
+import io.millrace.common.dispatch.Tenant;
+import io.millrace.common.pacing.Backoff;
+import io.millrace.common.pacing.TokenBucket;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.pacing.Backoff;
-import io.millrace.partition.pacing.TokenBucket;
 import io.millrace.protocol.security.Principal;
 import java.time.Duration;
 import java.util.ArrayDeque;

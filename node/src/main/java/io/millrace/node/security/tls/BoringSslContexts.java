@@ -1,6 +1,6 @@
 package io.millrace.node.security.tls;
 
-import io.millrace.partition.net.EventLoops;
+import io.millrace.common.net.EventLoops;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.TlsStores;

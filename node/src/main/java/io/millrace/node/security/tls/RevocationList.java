@@ -1,10 +1,10 @@
 package io.millrace.node.security.tls;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.common.net.RateLimitedLog;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.StartupException;
-import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.protocol.security.CertificateId;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,10 +2,10 @@ package io.millrace.partition.replica.api;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.SequencePolicy;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.produce.ContentHashes;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.model.Payload;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 

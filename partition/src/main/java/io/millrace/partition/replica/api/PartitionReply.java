@@ -1,14 +1,14 @@
 package io.millrace.partition.replica.api;
 
+import io.millrace.common.serialization.JacksonSerializable;
+import io.millrace.common.serialization.SerialName;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.SequenceVerdict;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.serialization.JacksonSerializable;
-import io.millrace.partition.serialization.SerialName;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.raft.model.Payload;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;

@@ -1,11 +1,11 @@
 package io.millrace.partition.replica.api;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.millrace.partition.raft.leader.RaftStatus;
-import io.millrace.partition.raft.log.PartitionOffsets;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.log.PartitionOffsets;
+import io.millrace.raft.log.cache.ReplicaLog;
+import io.millrace.raft.model.NodeId;
 import java.util.List;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;

@@ -1,11 +1,11 @@
 package io.millrace.partition.replica.compaction;
 
 import io.millrace.partition.producer.AbortedTransactions;
-import io.millrace.partition.raft.log.CompactedLog;
-import io.millrace.partition.raft.log.CompactedLogSummary;
-import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.raft.log.CompactedLog;
+import io.millrace.raft.log.CompactedLogSummary;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.segment.SegmentSummary;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;

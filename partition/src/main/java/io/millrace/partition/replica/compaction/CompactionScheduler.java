@@ -1,9 +1,9 @@
 package io.millrace.partition.replica.compaction;
 
-import io.millrace.partition.pacing.TokenBucket;
-import io.millrace.partition.raft.log.EntriesUnavailableException;
-import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.common.pacing.TokenBucket;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.log.EntriesUnavailableException;
+import io.millrace.raft.log.SegmentedLog;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;

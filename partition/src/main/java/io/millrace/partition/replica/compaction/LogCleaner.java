@@ -1,20 +1,20 @@
 package io.millrace.partition.replica.compaction;
 
-import io.millrace.partition.raft.log.CompactedLog;
-import io.millrace.partition.raft.log.CompactedLog.Frame;
-import io.millrace.partition.raft.log.CompactedLogStore;
-import io.millrace.partition.raft.log.CompactedLogSummary;
-import io.millrace.partition.raft.log.CompactedLogWriter;
-import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.raft.log.CompactedLog;
+import io.millrace.raft.log.CompactedLog.Frame;
+import io.millrace.raft.log.CompactedLogStore;
+import io.millrace.raft.log.CompactedLogSummary;
+import io.millrace.raft.log.CompactedLogWriter;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -77,7 +77,7 @@ public final class LogCleaner {
      *
      * @param keysMax the capacity of the key table, at least 1. If it fills up, the next round continues there.
      * @return the new compacted log, or empty if there were no records or the log was replaced during the round
-     * @throws io.millrace.partition.raft.log.EntriesUnavailableException if the log was truncated, reset or closed
+     * @throws io.millrace.raft.log.EntriesUnavailableException if the log was truncated, reset or closed
      */
     public static Optional<CompactedLogSummary> clean(SegmentedLog log, CleaningPlan plan, int keysMax, Control control)
             throws IOException {

@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.compaction;
 
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
 
 /**
  * A lower bound on the entries that a majority has fsynced under a relaxed flush policy (decision 013). Replicas fsync

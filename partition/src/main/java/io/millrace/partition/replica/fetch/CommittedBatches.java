@@ -2,12 +2,12 @@ package io.millrace.partition.replica.fetch;
 
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.producer.TransactionIndex;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.AbortedTransaction;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

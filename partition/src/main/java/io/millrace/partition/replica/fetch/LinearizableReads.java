@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.raft.message.ReadOutcome;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.raft.log.cache.ReplicaLog;
+import io.millrace.raft.model.Entry;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

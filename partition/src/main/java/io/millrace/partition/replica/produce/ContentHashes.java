@@ -1,12 +1,12 @@
 package io.millrace.partition.replica.produce;
 
 import io.millrace.partition.producer.ContentHash;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Sha256;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.raft.model.Payload;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;

@@ -1,11 +1,11 @@
 package io.millrace.partition.replica.produce;
 
 import io.millrace.partition.producer.DuplicateRecord;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
+import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

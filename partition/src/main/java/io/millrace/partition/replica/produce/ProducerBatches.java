@@ -2,10 +2,10 @@ package io.millrace.partition.replica.produce;
 
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.TransactionUpdate;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.raft.model.Payload;
 import java.util.Optional;
 
 /** Reads the producer id, epoch and sequence from batch headers. */

@@ -5,13 +5,13 @@ import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
 import io.millrace.partition.producer.TransactionUpdate;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.produce.ProducerBatches;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.List;
 

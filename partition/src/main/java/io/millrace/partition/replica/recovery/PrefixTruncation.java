@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.recovery;
 
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Payload;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
 
 /**

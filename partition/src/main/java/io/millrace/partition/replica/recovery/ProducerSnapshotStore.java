@@ -2,8 +2,8 @@ package io.millrace.partition.replica.recovery;
 
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.log.storage.StorageFile;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.storage.StorageFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

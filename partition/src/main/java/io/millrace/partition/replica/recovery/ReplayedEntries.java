@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.recovery;
 
 import io.millrace.partition.producer.ProducerState.LogUpdate;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.raft.model.Entry;
 import java.util.List;
 
 /**

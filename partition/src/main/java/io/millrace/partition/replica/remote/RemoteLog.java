@@ -1,10 +1,10 @@
 package io.millrace.partition.replica.remote;
 
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.raft.log.LogSlice;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.log.cache.OffsetAndTimestamp;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

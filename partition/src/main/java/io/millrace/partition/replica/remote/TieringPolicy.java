@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.remote;
 
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.raft.log.Retention;
+import io.millrace.raft.log.segment.SegmentSummary;
 import java.util.List;
 import java.util.OptionalLong;
 

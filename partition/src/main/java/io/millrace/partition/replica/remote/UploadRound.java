@@ -2,7 +2,7 @@ package io.millrace.partition.replica.remote;
 
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.raft.log.Retention;
+import io.millrace.raft.log.Retention;
 import org.jspecify.annotations.Nullable;
 
 /**

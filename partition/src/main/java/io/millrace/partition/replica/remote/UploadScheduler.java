@@ -1,10 +1,10 @@
 package io.millrace.partition.replica.remote;
 
-import io.millrace.partition.pacing.Backoff;
+import io.millrace.common.pacing.Backoff;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.raft.log.Retention;
+import io.millrace.raft.log.segment.SegmentSummary;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;

@@ -6,7 +6,7 @@ import akka.actor.ExtendedActorSystem;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.javadsl.Adapter;
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.millrace.partition.raft.RaftFixtures;
+import io.millrace.raft.RaftFixtures;
 import java.io.NotSerializableException;
 import java.util.Arrays;
 import java.util.List;

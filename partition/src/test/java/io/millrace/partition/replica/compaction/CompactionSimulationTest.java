@@ -3,18 +3,18 @@ package io.millrace.partition.replica.compaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import io.millrace.partition.sim.Compaction;
-import io.millrace.partition.sim.Fault;
-import io.millrace.partition.sim.FaultCounts;
-import io.millrace.partition.sim.HashingStateMachine;
-import io.millrace.partition.sim.Mutant;
-import io.millrace.partition.sim.MutatedSources;
-import io.millrace.partition.sim.Rotation;
-import io.millrace.partition.sim.Scenario;
-import io.millrace.partition.sim.ShellBehavior;
-import io.millrace.partition.sim.SimulatedCluster;
-import io.millrace.partition.sim.SimulationFailure;
-import io.millrace.partition.sim.ViolationSearch;
+import io.millrace.raft.sim.Compaction;
+import io.millrace.raft.sim.Fault;
+import io.millrace.raft.sim.FaultCounts;
+import io.millrace.raft.sim.HashingStateMachine;
+import io.millrace.raft.sim.Mutant;
+import io.millrace.raft.sim.MutatedSources;
+import io.millrace.raft.sim.Rotation;
+import io.millrace.raft.sim.Scenario;
+import io.millrace.raft.sim.ShellBehavior;
+import io.millrace.raft.sim.SimulatedCluster;
+import io.millrace.raft.sim.SimulationFailure;
+import io.millrace.raft.sim.ViolationSearch;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -33,10 +33,10 @@ public class CompactionSimulationTest {
     private static final long STEPS = 10_000;
 
     private static final String CLEANER = "io.millrace.partition.replica.compaction.LogCleaner";
-    private static final String STORE = "io.millrace.partition.raft.log.CompactedLogStore";
-    private static final String INCOMING = "io.millrace.partition.raft.log.IncomingCompactedLog";
-    private static final String OUTGOING = "io.millrace.partition.raft.log.OutgoingSnapshot";
-    private static final String SNAPSHOTS = "io.millrace.partition.raft.core.SnapshotReplication";
+    private static final String STORE = "io.millrace.raft.log.CompactedLogStore";
+    private static final String INCOMING = "io.millrace.raft.log.IncomingCompactedLog";
+    private static final String OUTGOING = "io.millrace.raft.log.OutgoingSnapshot";
+    private static final String SNAPSHOTS = "io.millrace.raft.core.SnapshotReplication";
 
     static final List<Mutant> MUTANTS = List.of(
             Mutant.of(

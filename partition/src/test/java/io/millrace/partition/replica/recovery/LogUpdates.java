@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.recovery;
 
 import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.raft.model.Entry;
 import java.util.List;
 
 /** Access to {@link LoggedWrites} for the tests of other modules. */

@@ -3,7 +3,7 @@ package io.millrace.partition.replica.recovery;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.millrace.partition.raft.model.Payload;
+import io.millrace.raft.model.Payload;
 import org.junit.jupiter.api.Test;
 
 class PrefixTruncationTest {

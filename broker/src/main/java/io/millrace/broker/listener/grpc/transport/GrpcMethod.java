@@ -4,7 +4,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.millrace.api.request.RequestContext;
-import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.common.net.ReceiveMemoryPool;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 

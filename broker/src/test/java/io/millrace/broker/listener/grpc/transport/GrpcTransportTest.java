@@ -24,7 +24,7 @@ import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.Invocation;
 import io.millrace.broker.listener.net.CloseCause;
-import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.common.net.ReceiveMemoryPool;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.handler.codec.http2.Http2Error;

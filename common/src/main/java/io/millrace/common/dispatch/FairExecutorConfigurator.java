@@ -1,0 +1,27 @@
+package io.millrace.common.dispatch;
+
+import akka.dispatch.DispatcherPrerequisites;
+import akka.dispatch.ExecutorServiceConfigurator;
+import akka.dispatch.ExecutorServiceFactory;
+import akka.dispatch.MonitorableThreadFactory;
+import com.typesafe.config.Config;
+import java.util.concurrent.ThreadFactory;
+
+/**
+ * Akka configurator that runs a dispatcher on a {@link FairExecutor}. Name this class as the dispatcher's
+ * {@code executor}. The pool size comes from the dispatcher's {@code fork-join-executor} section.
+ */
+public final class FairExecutorConfigurator extends ExecutorServiceConfigurator {
+
+    private final int parallelism;
+
+    public FairExecutorConfigurator(Config dispatcher, DispatcherPrerequisites prerequisites) {
+        super(dispatcher, prerequisites);
+        this.parallelism = HandOffExecutorConfigurator.parallelismOf(dispatcher);
+    }
+
+    @Override
+    public ExecutorServiceFactory createExecutorServiceFactory(String id, ThreadFactory threads) {
+        return () -> new FairExecutor(parallelism, ((MonitorableThreadFactory) threads).withName(id));
+    }
+}

@@ -1,0 +1,180 @@
+package io.millrace.common.dispatch;
+
+import java.lang.Thread.UncaughtExceptionHandler;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.AbstractExecutorService;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.ForkJoinWorkerThread;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import scala.Function0;
+import scala.concurrent.BlockContext;
+import scala.concurrent.CanAwait;
+
+/**
+ * A {@link ForkJoinPool} in which a worker runs the task that it submitted last itself, instead of waking another
+ * thread. A record passes through about six actors that each only send to the next one, so they run one after another
+ * on one thread. Tasks submitted earlier go to the pool. Go's scheduler ({@code runnext}) and Tokio's (the LIFO slot)
+ * do the same.
+ *
+ * <p>The workers of a blocking executor also run the non-blocking tasks that they submit.
+ */
+final class HandOffExecutor extends AbstractExecutorService {
+    private static final Logger LOG = LoggerFactory.getLogger(HandOffExecutor.class);
+
+    private final ForkJoinPool pool;
+    private final boolean blocks;
+
+    /**
+     * Creates an executor.
+     *
+     * @param blocks whether its tasks block on disk I/O. Such tasks run only on this executor's threads, which may also
+     *     run the tasks of non-blocking executors.
+     * @param exceptionHandler receives exceptions thrown by tasks, on whichever thread they ran. Tasks that the handler submits
+     *     go to other threads, because it may wait for them.
+     */
+    HandOffExecutor(String name, int parallelism, boolean blocks, UncaughtExceptionHandler exceptionHandler) {
+        this(name, parallelism, blocks, exceptionHandler, () -> {});
+    }
+
+    /** @param beforeThread called before each thread is created */
+    HandOffExecutor(
+            String name,
+            int parallelism,
+            boolean blocks,
+            UncaughtExceptionHandler exceptionHandler,
+            Runnable beforeThread) {
+        AtomicInteger number = new AtomicInteger();
+        this.blocks = blocks;
+
+        this.pool = new ForkJoinPool(
+                parallelism,
+                owner -> {
+                    beforeThread.run();
+                    return new Worker(
+                            owner,
+                            name + "-" + number.incrementAndGet(),
+                            new LocalTaskSlots(other -> other == this || (blocks && !other.blocks)));
+                },
+                (thread, failure) -> runWithoutLocalSlots(() -> exceptionHandler.uncaughtException(thread, failure)),
+                true);
+    }
+
+    /** Runs a task so that the tasks it submits go to the pool, not to this thread's local slots. */
+    private static void runWithoutLocalSlots(Runnable task) {
+        if (Thread.currentThread() instanceof Worker current) {
+            current.localSlots.whileBlocked(() -> {
+                task.run();
+                return true;
+            });
+        } else {
+            task.run();
+        }
+    }
+
+    @Override
+    public void execute(Runnable task) {
+        if (!(Thread.currentThread() instanceof Worker current) || !current.localSlots.offer(task, this)) {
+            submitToPool(task);
+        }
+    }
+
+    boolean blocks() {
+        return blocks;
+    }
+
+    /**
+     * Submits a task to the pool. If no new thread can be started, the task stays queued and an existing thread runs
+     * it.
+     */
+    void submitToPool(Runnable task) {
+        try {
+            pool.execute(() -> ((Worker) Thread.currentThread()).run(task));
+        } catch (OutOfMemoryError e) {
+            LOG.warn("Cannot start another thread", e);
+        }
+    }
+
+    private static final class Worker extends ForkJoinWorkerThread implements BlockContext {
+        private final LocalTaskSlots localSlots;
+
+        Worker(ForkJoinPool pool, String name, LocalTaskSlots localSlots) {
+            super(pool);
+            this.localSlots = localSlots;
+            setName(name);
+            setDaemon(true);
+        }
+
+        void run(Runnable first) {
+            try {
+                first.run();
+            } finally {
+                localSlots.runPending();
+            }
+        }
+
+        @Override
+        public <T> T blockOn(Function0<T> block, CanAwait permission) {
+            return localSlots.whileBlocked(() -> {
+                Blocker<T> blocker = new Blocker<>(block);
+                try {
+                    ForkJoinPool.managedBlock(blocker);
+                } catch (InterruptedException e) {
+                    throw new IllegalStateException("Uninterruptible blocker was interrupted", e);
+                }
+                return blocker.result.get(0);
+            });
+        }
+    }
+
+    private static final class Blocker<T> implements ForkJoinPool.ManagedBlocker {
+        private final Function0<T> block;
+        /** Empty until the block has returned. A list, because the result may be null. */
+        private final List<T> result = new ArrayList<>(1);
+
+        Blocker(Function0<T> block) {
+            this.block = block;
+        }
+
+        @Override
+        public boolean block() {
+            if (result.isEmpty()) {
+                result.add(block.apply());
+            }
+            return true;
+        }
+
+        @Override
+        public boolean isReleasable() {
+            return !result.isEmpty();
+        }
+    }
+
+    @Override
+    public void shutdown() {
+        pool.shutdown();
+    }
+
+    @Override
+    public List<Runnable> shutdownNow() {
+        return pool.shutdownNow();
+    }
+
+    @Override
+    public boolean isShutdown() {
+        return pool.isShutdown();
+    }
+
+    @Override
+    public boolean isTerminated() {
+        return pool.isTerminated();
+    }
+
+    @Override
+    public boolean awaitTermination(long timeout, TimeUnit unit) throws InterruptedException {
+        return pool.awaitTermination(timeout, unit);
+    }
+}

@@ -1,0 +1,3 @@
+/** Executors for Akka dispatchers. */
+@org.jspecify.annotations.NullMarked
+package io.millrace.common.dispatch;

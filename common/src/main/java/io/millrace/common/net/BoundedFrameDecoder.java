@@ -1,0 +1,398 @@
+package io.millrace.common.net;
+
+import io.millrace.common.net.FrameRejectedException.Reason;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A decoder of frames with a 4-byte big-endian length prefix. It passes each frame to the next handler as a heap {@link
+ * ByteBuffer}, without the prefix. The receiver may keep the buffer.
+ *
+ * <p>A declared length allocates nothing. The buffer of a partly received frame grows with the bytes that arrive, and
+ * is charged to a {@link ReceiveMemoryPool}. If a frame is too large, late or evicted, the decoder fires a {@link
+ * FrameRejectedException} and closes the connection. No frames are delivered after the connection is closed.
+ *
+ * <p>Confined to the event loop of its channel.
+ */
+public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
+    /** The number of leading bytes that an {@link OversizedFrame} retains. */
+    public static final int OVERSIZED_PREFIX_BYTES = 16;
+
+    /** The largest ratio of buffer size to bytes received. A higher value copies less, but is cheaper to abuse. */
+    private static final int GROWTH_FACTOR = 4;
+
+    /** A large frame keeps its turn while it arrives fast enough to be complete within this many seconds. */
+    private static final int TURN_SECONDS = 10;
+
+    private static final byte[] EMPTY = new byte[0];
+
+    /** What to do with a frame above the size limit. */
+    public enum OversizePolicy {
+        /** Close the connection. */
+        CLOSE,
+        /** Discard the frame, and then pass an {@link OversizedFrame} to the next handler. */
+        SKIP
+    }
+
+    /**
+     * A frame that was discarded because of its size.
+     *
+     * @param prefix its first bytes, at most {@link #OVERSIZED_PREFIX_BYTES}
+     * @param bytes its size
+     */
+    public record OversizedFrame(ByteBuffer prefix, int bytes) {}
+
+    private final ReceiveMemoryPool pool;
+    private final Duration timeout;
+    private final IntSupplier frameBytesMax;
+    private final OversizePolicy oversizePolicy;
+
+    private @Nullable ChannelHandlerContext context;
+    private ReceiveMemoryPool.@Nullable Account account;
+    private @Nullable Supplier<?> holder;
+    private @Nullable Future<?> timer;
+    private boolean stopped;
+    private boolean paused;
+    private long pausedAtNanos;
+    /** The bytes that were read but not decoded because of a pause. A copy, so that no pooled buffer is held. */
+    private @Nullable ByteBuf backlog;
+
+    private boolean decodingBacklog;
+
+    private int largeFrameBytes = Integer.MAX_VALUE;
+    /** It outlasts its frame while the decoder is paused, so that large frames do not pile up in the next handler. */
+    private LargeFrameQueue.@Nullable Turn turn;
+
+    private boolean awaitingTurn;
+
+    // The current frame
+    private int lengthBytesRead;
+    private int length;
+    private boolean oversized;
+    private int bodyBytesRead;
+    private byte[] body = EMPTY;
+    private int chargedBytes;
+    private boolean hasDeadline;
+    private long deadlineNanos;
+
+    /**
+     * Creates a decoder for one connection.
+     *
+     * @param timeout the time from the first to the last byte of a frame, not counting pauses
+     * @param frameBytesMax the size limit, evaluated for each frame after the previous one has been handled
+     */
+    public BoundedFrameDecoder(
+            ReceiveMemoryPool pool, Duration timeout, IntSupplier frameBytesMax, OversizePolicy oversizePolicy) {
+        this.pool = pool;
+        this.timeout = timeout;
+        this.frameBytesMax = frameBytesMax;
+        this.oversizePolicy = oversizePolicy;
+    }
+
+    /**
+     * Stops reading from the socket and delivering frames, and stops the clock of a partly received frame. Bytes that
+     * were already read (at most {@link EventLoops#READ_BYTES_MAX}) are kept and charged to the pool. Idempotent.
+     */
+    public void pause() {
+        if (!paused) {
+            paused = true;
+            pausedAtNanos = nowNanos();
+            context().channel().config().setAutoRead(false);
+        }
+    }
+
+    /** Reverses {@link #pause}, and delivers the frames in the bytes that were kept. Idempotent. */
+    public void resume() {
+        if (paused) {
+            paused = false;
+            deadlineNanos += nowNanos() - pausedAtNanos;
+            scheduleTimer();
+            context().channel().config().setAutoRead(!awaitingTurn);
+            endTurnIfDelivered();
+            decodeBacklog();
+        }
+    }
+
+    /** Returns whether a frame has been partly received. */
+    public boolean hasPartialFrame() {
+        return lengthBytesRead > 0;
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        context = ctx;
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        stop();
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext ctx) {
+        stop();
+        ctx.fireChannelInactive();
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
+        ByteBuf in = (ByteBuf) message;
+        try {
+            if (backlog == null) {
+                decode(in);
+            }
+            if (in.isReadable() && !stopped && ctx.channel().isOpen()) {
+                addToBacklog(in);
+            }
+        } finally {
+            in.release();
+        }
+    }
+
+    private void addToBacklog(ByteBuf in) {
+        if (account().charge(in.readableBytes())) {
+            ByteBuf kept = backlog == null ? Unpooled.EMPTY_BUFFER : backlog;
+            byte[] joined = new byte[kept.capacity() + in.readableBytes()];
+            kept.getBytes(0, joined, 0, kept.capacity());
+            in.readBytes(joined, kept.capacity(), in.readableBytes());
+            backlog = Unpooled.wrappedBuffer(joined).readerIndex(kept.readerIndex());
+        } else {
+            onEvicted();
+        }
+    }
+
+    private void decodeBacklog() {
+        ByteBuf bytes = backlog;
+        if (bytes == null || decodingBacklog) {
+            return;
+        }
+        decodingBacklog = true;
+        try {
+            decode(bytes);
+        } finally {
+            decodingBacklog = false;
+        }
+        if (!bytes.isReadable() && !stopped) {
+            backlog = null;
+            account().release(bytes.capacity());
+        }
+    }
+
+    private void decode(ByteBuf in) {
+        ChannelHandlerContext ctx = context();
+        while (in.isReadable() && !paused && !stopped && ctx.channel().isOpen()) {
+            if ((lengthBytesRead == Integer.BYTES || readLength(in)) && readBody(in)) {
+                ctx.fireChannelRead(takeFrame());
+                endTurnIfDelivered();
+            }
+        }
+        if (hasPartialFrame() && !hasDeadline) {
+            hasDeadline = true;
+            deadlineNanos = (paused ? pausedAtNanos : nowNanos()) + timeout.toNanos();
+            scheduleTimer();
+        }
+    }
+
+    /** Returns whether the length is complete and acceptable. */
+    private boolean readLength(ByteBuf in) {
+        for (; lengthBytesRead < Integer.BYTES; lengthBytesRead++) {
+            if (!in.isReadable()) {
+                return false;
+            }
+            length = (length << Byte.SIZE) | in.readUnsignedByte();
+        }
+        int limit = frameBytesMax.getAsInt();
+        oversized = length > limit;
+        if (length < 0 || (oversized && oversizePolicy == OversizePolicy.CLOSE)) {
+            reject(
+                    Reason.INVALID_LENGTH,
+                    "Frame is too large: " + Integer.toUnsignedString(length) + " bytes; the limit is " + limit);
+            return false;
+        }
+        return true;
+    }
+
+    /** Returns whether the frame is complete. */
+    private boolean readBody(ByteBuf in) {
+        int arrived = Math.min(in.readableBytes(), length - bodyBytesRead);
+        int retainedMax = oversized ? Math.min(length, OVERSIZED_PREFIX_BYTES) : length;
+        int retained = Math.max(0, Math.min(arrived, retainedMax - bodyBytesRead));
+        boolean isComplete = bodyBytesRead + arrived == length;
+        if (retained > 0) {
+            if (bodyBytesRead == 0 && retainedMax > largeFrameBytes) {
+                awaitTurn();
+            }
+            int needed = bodyBytesRead + retained;
+            long capacity = (long) needed * (awaitingTurn && bodyBytesRead == 0 ? 1 : GROWTH_FACTOR);
+            if (needed > body.length && !grow((int) Math.min(retainedMax, capacity), isComplete)) {
+                return false;
+            }
+            in.readBytes(body, bodyBytesRead, retained);
+        }
+        in.skipBytes(arrived - retained);
+        bodyBytesRead += arrived;
+        return isComplete;
+    }
+
+    /** Returns false if the connection was evicted. A frame that is about to be delivered is not charged. */
+    private boolean grow(int capacity, boolean isComplete) {
+        if (!isComplete) {
+            if (!account().charge(capacity - chargedBytes)) {
+                onEvicted();
+                return false;
+            }
+            chargedBytes = capacity;
+        }
+        body = Arrays.copyOf(body, capacity);
+        return true;
+    }
+
+    private Object takeFrame() {
+        ByteBuffer bytes = ByteBuffer.wrap(body);
+        Object frame = oversized ? new OversizedFrame(bytes, length) : bytes;
+        if (chargedBytes > 0) {
+            account().release(chargedBytes);
+        }
+        resetFrame();
+        return frame;
+    }
+
+    private void resetFrame() {
+        lengthBytesRead = 0;
+        length = 0;
+        bodyBytesRead = 0;
+        body = EMPTY;
+        chargedBytes = 0;
+        hasDeadline = false;
+    }
+
+    /** One timer serves consecutive frames, so a busy connection does not schedule a task for each of them. */
+    private void scheduleTimer() {
+        if (timer == null && hasDeadline && !paused) {
+            timer = context().executor().schedule(this::onTimer, deadlineNanos - nowNanos(), TimeUnit.NANOSECONDS);
+        }
+    }
+
+    private void onTimer() {
+        timer = null;
+        if (hasDeadline && !paused && nowNanos() - deadlineNanos >= 0) {
+            reject(
+                    Reason.TIMED_OUT,
+                    "Frame is incomplete after " + timeout.toMillis() + " ms (receive-timeout): received "
+                            + (lengthBytesRead + bodyBytesRead) + " bytes");
+        } else {
+            scheduleTimer();
+        }
+    }
+
+    private void onEvicted() {
+        reject(
+                Reason.EVICTED,
+                "Incomplete frames exceed " + pool.bytesMax() + " bytes (receive-memory), and this one is the oldest");
+    }
+
+    private void reject(Reason reason, String message) {
+        if (!stopped) {
+            stop();
+            context().fireExceptionCaught(new FrameRejectedException(reason, message));
+            var unused = context().close();
+        }
+    }
+
+    private void stop() {
+        stopped = true;
+        endTurn();
+        backlog = null;
+        resetFrame();
+        if (account != null) {
+            account.close();
+        }
+        if (timer != null) {
+            timer.cancel(false);
+        }
+    }
+
+    /** Sets the holder of the memory, which is the peer's address by default. Call it before the first read. */
+    public void chargeTo(Supplier<?> memoryHolder) {
+        holder = memoryHolder;
+    }
+
+    /** Makes larger frames wait in the pool's {@link LargeFrameQueue}. The wait counts towards their timeout. */
+    public void takeTurnsAbove(int frameBytes) {
+        largeFrameBytes = frameBytes;
+    }
+
+    private void awaitTurn() {
+        setAwaitingTurn(true);
+        turn = pool.largeFrames.add(
+                holder == null ? this : holder.get(),
+                length,
+                started -> EventLoops.submit(context().channel().eventLoop(), () -> checkTurn(started, 0)));
+    }
+
+    /** A slow frame continues without its turn, so that a stalled sender delays the others by about a second. */
+    private void checkTurn(LargeFrameQueue.Turn started, int seconds) {
+        if (!started.equals(turn)) {
+            return;
+        }
+        setAwaitingTurn(false);
+        if (bodyBytesRead <= (long) length * seconds / TURN_SECONDS) {
+            endTurn();
+        } else {
+            var unused = context().executor().schedule(() -> checkTurn(started, seconds + 1), 1, TimeUnit.SECONDS);
+        }
+    }
+
+    private void endTurnIfDelivered() {
+        if (!paused && !hasPartialFrame()) {
+            endTurn();
+        }
+    }
+
+    private void endTurn() {
+        if (turn != null) {
+            pool.largeFrames.remove(turn);
+            turn = null;
+            setAwaitingTurn(false);
+        }
+    }
+
+    private void setAwaitingTurn(boolean awaiting) {
+        awaitingTurn = awaiting;
+        context().channel().config().setAutoRead(!awaiting && !paused);
+    }
+
+    private ReceiveMemoryPool.Account account() {
+        if (account == null) {
+            ChannelHandlerContext ctx = context();
+            InetAddress peer = ctx.channel().remoteAddress() instanceof InetSocketAddress remote
+                    ? remote.getAddress()
+                    : InetAddress.getLoopbackAddress();
+            // Evict at once if possible: one pass of the event loop can read from thousands of connections.
+            account = pool.open(
+                    holder != null ? holder : () -> peer, () -> EventLoops.run(ctx.executor(), this::onEvicted));
+        }
+        return account;
+    }
+
+    private long nowNanos() {
+        return context().executor().ticker().nanoTime();
+    }
+
+    private ChannelHandlerContext context() {
+        return Objects.requireNonNull(context, "The decoder is not in a pipeline");
+    }
+}

@@ -1,3 +1,0 @@
-/** Executors for Akka dispatchers. */
-@org.jspecify.annotations.NullMarked
-package io.millrace.partition.dispatch;

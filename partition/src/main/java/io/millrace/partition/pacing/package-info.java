@@ -1,5 +1,0 @@
-/** The delays and rate limits that all parts of a broker use. Callers supply the time. */
-@NullMarked
-package io.millrace.partition.pacing;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,525 @@
+package io.millrace.raft.core;
+
+import io.millrace.raft.leader.LeaderState;
+import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.membership.Configuration;
+import io.millrace.raft.membership.Membership;
+import io.millrace.raft.message.CommandResult;
+import io.millrace.raft.message.HardState;
+import io.millrace.raft.message.Input;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.message.Message.AppendAccepted;
+import io.millrace.raft.message.Message.AppendRejected;
+import io.millrace.raft.message.Message.AppendRequest;
+import io.millrace.raft.message.Message.InstallSnapshot;
+import io.millrace.raft.message.Message.LeadershipConfirmed;
+import io.millrace.raft.message.Message.LeadershipProbe;
+import io.millrace.raft.message.Message.PreVoteRequest;
+import io.millrace.raft.message.Message.PreVoteResponse;
+import io.millrace.raft.message.Message.Quiesce;
+import io.millrace.raft.message.Message.ReadIndexRequest;
+import io.millrace.raft.message.Message.ReadIndexResponse;
+import io.millrace.raft.message.Message.RebuildRequest;
+import io.millrace.raft.message.Message.Resigned;
+import io.millrace.raft.message.Message.SnapshotReceived;
+import io.millrace.raft.message.Message.TimeoutNow;
+import io.millrace.raft.message.Message.VoteRequest;
+import io.millrace.raft.message.Message.VoteResponse;
+import io.millrace.raft.message.Output;
+import io.millrace.raft.message.Output.RoleChange;
+import io.millrace.raft.message.TransferRejection;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.Invariant;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.RaftSettings;
+import io.millrace.raft.model.Role;
+import io.millrace.raft.model.TermHistory;
+import io.millrace.raft.snapshot.SnapshotChunk;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.function.ObjLongConsumer;
+
+/**
+ * One member of a Raft group, as a deterministic state machine: {@link #step} takes an event and returns the actions to
+ * perform. It has no thread, clock, disk or network, and the same inputs always produce the same outputs.
+ *
+ * <p>This class routes each input to one part of the protocol: {@code Election}, {@code LeaderReplication},
+ * {@code FollowerReplication}, {@code SnapshotReplication}, {@code Reconfiguration}, {@code ReadIndexProtocol},
+ * {@code ReplicaRebuild} or {@code QuiescenceControl}. They share the term, role and log in {@code RaftState}.
+ *
+ * <p>The implementation follows Ongaro's dissertation, "Consensus: Bridging Theory and Practice" (2014), and section
+ * numbers in this package refer to it. Of stored entries, the core knows only indexes and terms ({@link TermHistory}).
+ *
+ * <p>Not thread-safe. A broken invariant throws {@link IllegalStateException}; the caller must then stop the member.
+ */
+public final class RaftCore {
+    private final RaftState state;
+    private final RaftLog log;
+    private final Reconfiguration reconfiguration;
+    private final ReplicaRebuild rebuild;
+    private final Election election;
+    private final FollowerReplication followerReplication;
+    private final LeaderReplication leaderReplication;
+    private final SnapshotReplication snapshots;
+    private final ReadIndexProtocol reads;
+    private final QuiescenceControl quiescence;
+
+    /** The role, term and leader that the caller was last notified of. */
+    private RoleChange reportedRole;
+
+    /**
+     * Creates a member in the follower role.
+     *
+     * @param atStart the configuration at the start of the log: that of its snapshot, or else the initial
+     *     configuration, which must be the same on all members
+     * @param hardState the state that this member last persisted
+     * @param terms the indexes and terms of the entries on disk; the core takes ownership of this object
+     * @param random the source of election timeouts and of request ids that differ between restarts
+     */
+    public RaftCore(
+            NodeId self,
+            Configuration atStart,
+            RaftSettings settings,
+            HardState hardState,
+            TermHistory terms,
+            Random random,
+            long nowMillis) {
+        this(self, atStart, settings, hardState, terms, random, nowMillis, new ConfChangeRules());
+    }
+
+    RaftCore(
+            NodeId self,
+            Configuration atStart,
+            RaftSettings settings,
+            HardState hardState,
+            TermHistory terms,
+            Random random,
+            long nowMillis,
+            ConfChangeRules rules) {
+        this.log = new RaftLog(terms, atStart, hardState.configurations());
+        Invariant.check(
+                hardState.term() >= terms.last().term(),
+                "the log has term %s, later than the persisted term %s: the journal was lost",
+                terms.last().term(),
+                hardState.term());
+        this.state = new RaftState(self, settings, hardState, log, random, nowMillis);
+        this.reconfiguration = new Reconfiguration(state, rules);
+        this.rebuild = new ReplicaRebuild(state, settings, reconfiguration);
+        this.election = new Election(state, reconfiguration, rebuild);
+        this.followerReplication = new FollowerReplication(state, rebuild);
+        this.leaderReplication = new LeaderReplication(state, settings, reconfiguration);
+        this.snapshots = new SnapshotReplication(state, settings, followerReplication, reconfiguration);
+        this.reads = new ReadIndexProtocol(state, followerReplication, new ForwardedReads(random.nextLong(), settings));
+        this.quiescence = new QuiescenceControl(state);
+        this.reportedRole = new RoleChange(state.role(), state.term(), state.leader(), log.lastIndex());
+        election.start();
+    }
+
+    // ------------------------------------------------------------------------------------------------------------ step
+
+    /**
+     * Processes one input and returns the actions that the caller must perform.
+     *
+     * @param nowMillis the time on any clock that is monotonic for the lifetime of this object
+     */
+    public Output step(long nowMillis, Input input) {
+        state.beginStep(nowMillis);
+        quiescence.beforeInput(input);
+        dispatch(input);
+        rebuild.finishRecoveryIfAdmitted();
+        Optional<RoleChange> roleChange = takeRoleChange();
+        if (roleChange.isPresent()) {
+            reads.abandonForwardedReads();
+        }
+        return state.out().build(roleChange, deadlineMillis());
+    }
+
+    private void dispatch(Input input) {
+        if (input instanceof Input.Received received) {
+            receive(received.message());
+        } else if (input instanceof Input.Durable durable) {
+            onDurable(durable);
+        } else if (input instanceof Input.Propose propose) {
+            leaderReplication.onPropose(propose);
+        } else if (input instanceof Input.Sent sent) {
+            leaderReplication.onSent(sent);
+        } else if (input instanceof Input.SnapshotSent sent) {
+            snapshots.onSnapshotSent(sent);
+        } else if (input instanceof Input.ChunkStored stored) {
+            snapshots.onChunkStored(stored);
+        } else if (input instanceof Input.TruncatePrefix request) {
+            snapshots.onTruncatePrefix(request.index());
+        } else if (input instanceof Input.PrefixTruncated truncated) {
+            snapshots.onPrefixTruncated(truncated.start());
+        } else if (input instanceof Input.TimePassed) {
+            onTimePassed();
+        } else if (input instanceof Input.Campaign) {
+            election.onCampaignRequested();
+        } else if (input instanceof Input.ReadIndex read) {
+            reads.onReadIndex(read.readId());
+        } else if (input instanceof Input.TargetMembers members) {
+            reconfiguration.onMembers(members);
+        } else if (input instanceof Input.TargetVoters target) {
+            reconfiguration.onTarget(target);
+        } else if (input instanceof Input.ChangeMembership request) {
+            reconfiguration.onChangeMembership(request.change());
+        } else if (input instanceof Input.TransferLeadership request) {
+            onTransferLeadership(request.target());
+        } else if (input instanceof Input.YieldLeadership) {
+            onYieldLeadership();
+        } else if (input instanceof Input.LogCorrupted) {
+            rebuild.onLogCorrupted();
+        } else if (input instanceof Input.PeerUnreachable lost) {
+            election.onPeerUnreachable(lost.node());
+        } else if (input instanceof Input.PeerReachable found) {
+            election.onPeerReachable(found.node());
+        } else if (input instanceof Input.Resign) {
+            onResign();
+        } else {
+            throw new IllegalStateException("Unhandled input: " + input);
+        }
+    }
+
+    /** Applies the rule that a later term makes any member a follower (§3.3). Pre-vote messages are exempt from it. */
+    private void receive(Message message) {
+        if (message instanceof PreVoteRequest request) {
+            election.onPreVoteRequest(request);
+            return;
+        }
+        if (message instanceof PreVoteResponse response) {
+            election.onPreVoteResponse(response);
+            return;
+        }
+        if (message instanceof VoteRequest request && election.isDisruptive(request)) {
+            return;
+        }
+        if (message.term() > state.term()) {
+            state.becomeFollower(message.term(), Optional.empty());
+        }
+        dispatchMessage(message);
+    }
+
+    /** Routes a message whose term is the current one or an earlier one. */
+    private void dispatchMessage(Message message) {
+        if (message instanceof AppendRequest request) {
+            followerReplication.onAppendRequest(request);
+        } else if (message instanceof InstallSnapshot request) {
+            snapshots.onInstallSnapshot(request);
+        } else if (message instanceof SnapshotReceived response) {
+            snapshots.onSnapshotReceived(response);
+        } else if (message instanceof Quiesce quiesce) {
+            followerReplication.onQuiesce(quiesce);
+        } else if (message instanceof AppendAccepted response) {
+            leaderReplication.onAppendAccepted(response);
+        } else if (message instanceof AppendRejected response) {
+            leaderReplication.onAppendRejected(response);
+        } else if (message instanceof TimeoutNow request) {
+            election.onTimeoutNow(request);
+        } else if (message instanceof Resigned resigned) {
+            if (resigned.term() == state.term()) {
+                election.onPeerUnreachable(resigned.from());
+            }
+        } else if (message instanceof LeadershipProbe probe) {
+            reads.onLeadershipProbe(probe);
+        } else if (message instanceof LeadershipConfirmed response) {
+            reads.onLeadershipConfirmed(response);
+        } else if (message instanceof RebuildRequest request) {
+            rebuild.onRebuildRequest(request);
+        } else if (message instanceof ReadIndexRequest request) {
+            reads.onReadIndexRequest(request);
+        } else if (message instanceof ReadIndexResponse response) {
+            reads.onReadIndexResponse(response);
+        } else if (message instanceof VoteRequest request) {
+            election.onVoteRequest(request);
+        } else if (message instanceof VoteResponse response) {
+            election.onVoteResponse(response);
+        } else {
+            throw new IllegalStateException("Unhandled message: " + message);
+        }
+    }
+
+    private void onDurable(Input.Durable durable) {
+        if (durable.logEpoch() != log.epoch()) {
+            return; // The entry may have been truncated since. Entries appended after that get their own report.
+        }
+        if (!log.markDurable(durable.position())) {
+            return;
+        }
+        state.settleConfigurations();
+        if (state.leadership() != null) {
+            leaderReplication.commitReplicatedEntries();
+        } else {
+            followerReplication.onLogDurable();
+        }
+    }
+
+    private void onTimePassed() {
+        reads.expireForwardedReads();
+        if (isQuiesced()) {
+            return;
+        }
+        LeaderState leadership = state.leadership();
+        if (leadership == null) {
+            election.onTimePassed();
+        } else {
+            tickLeader(leadership, state.nowMillis());
+        }
+    }
+
+    private void tickLeader(LeaderState leadership, long nowMillis) {
+        leadership.abortTransferIfExpired(nowMillis);
+        if (leadership.hasLostQuorum(nowMillis, state.unreachable())) {
+            state.stepDown();
+        } else if (quiescence.mayQuiesce(leadership)) {
+            quiescence.quiesce(leadership);
+        } else {
+            Output.Builder out = state.out();
+            leadership.sendHeartbeats(nowMillis, log.commitIndex(), out);
+            leadership.replicate(out);
+            leadership.resendProbes(nowMillis, out);
+            leadership.maybeTransferLeadership(nowMillis, log.commitIndex(), log.durableIndex(), out);
+            reconfiguration.advance(); // Also on a timer, so that a silent member cannot block a change.
+        }
+    }
+
+    private void onTransferLeadership(NodeId target) {
+        LeaderState leadership = state.leadership();
+        if (leadership == null) {
+            state.out().result(new CommandResult.TransferRejected(TransferRejection.NOT_LEADER));
+            return;
+        }
+        Optional<TransferRejection> refusal = leadership.checkTransfer(target, state.nowMillis());
+        if (refusal.isPresent()) {
+            state.out().result(new CommandResult.TransferRejected(refusal.get()));
+        } else {
+            state.out().result(new CommandResult.TransferStarted());
+            leadership.startTransfer(target, state.nowMillis(), state.out());
+        }
+    }
+
+    private void onYieldLeadership() {
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            leadership.yieldLeadership(state.nowMillis(), log.commitIndex(), state.out());
+        }
+    }
+
+    private void onResign() {
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            leadership.resign(state.out());
+            state.stepDown();
+        }
+    }
+
+    /** Returns the role, term and leader if any of them has changed since the last call. */
+    private Optional<RoleChange> takeRoleChange() {
+        if (state.role() == reportedRole.role()
+                && state.term() == reportedRole.term()
+                && state.leader().equals(reportedRole.leader())) {
+            return Optional.empty();
+        }
+        reportedRole = new RoleChange(state.role(), state.term(), state.leader(), log.lastIndex());
+        return Optional.of(reportedRole);
+    }
+
+    // --------------------------------------------------------------------------- messages that carry data from the log
+
+    /**
+     * Builds the message for entries that the caller has read, with the current commit index. The member must still be
+     * the leader of the request's term ({@link #isLeaderIn}): under another leader, the log may hold other entries.
+     */
+    public AppendRequest appendRequest(Output.Replicate request, List<Entry> entries) {
+        return leaderReplication.appendRequest(request, entries);
+    }
+
+    /**
+     * Builds the message for one chunk of a snapshot. The member must still be the leader of the request's term.
+     */
+    public InstallSnapshot installSnapshot(Output.SendSnapshot request, SnapshotChunk chunk) {
+        return new InstallSnapshot(self(), request.to(), request.term(), chunk.id(), chunk.offset(), chunk.bytes());
+    }
+
+    /**
+     * Returns how far the prefix can be truncated without deleting entries that a responsive follower lacks, or
+     * {@link Long#MAX_VALUE} if there is no such follower.
+     */
+    public long replicatedIndex(long nowMillis) {
+        return snapshots.replicatedIndex(nowMillis);
+    }
+
+    // --------------------------------------------------------------------------------------------------------- queries
+
+    /** Returns why {@link #step} would throw for a message that has passed {@code MessageValidator}, if it would. */
+    public Optional<Contradiction> findContradiction(Message message) {
+        return Contradiction.find(state, message);
+    }
+
+    public NodeId self() {
+        return state.self();
+    }
+
+    public long term() {
+        return state.term();
+    }
+
+    /** Returns the leader of the current term, if this member knows it. */
+    public Optional<NodeId> leader() {
+        return state.leader();
+    }
+
+    public boolean isLeaderIn(long term) {
+        return state.isLeaderIn(term);
+    }
+
+    /** Returns whether this member is the leader of that term and is not transferring leadership. */
+    public boolean mayPropose(long term) {
+        return leaderReplication.mayPropose(term);
+    }
+
+    /** Returns whether this member is transferring leadership, which takes at most one election timeout. */
+    public boolean isTransferring() {
+        return state.isTransferring();
+    }
+
+    /** Returns whether {@link Input.TimePassed} at that time would start a campaign, as opposed to a quick retry. */
+    public boolean isCampaignDue(long atMillis) {
+        return election.isCampaignDue(atMillis);
+    }
+
+    /** Returns whether this member is campaigning, or has won and not yet committed an entry of its term. */
+    public boolean isElecting() {
+        Role role = state.role();
+        return role == Role.PRE_CANDIDATE || role == Role.CANDIDATE || (role == Role.LEADER && !hasCommittedInTerm());
+    }
+
+    /** Returns the time by which the caller must step with {@link Input.TimePassed}; never before the last step. */
+    public long deadlineMillis() {
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            return isQuiesced() ? Long.MAX_VALUE : Math.max(state.nowMillis(), leadership.deadlineMillis());
+        }
+        return Math.max(state.nowMillis(), Math.min(election.deadlineMillis(), reads.deadlineMillis()));
+    }
+
+    public long commitIndex() {
+        return log.commitIndex();
+    }
+
+    /** Returns the epoch of the entries that the last step appended. {@link Input.Durable} must carry it. */
+    public long logEpoch() {
+        return log.epoch();
+    }
+
+    /** Returns whether the log contains this position or starts at it. */
+    public boolean hasInLog(LogPosition position) {
+        return log.terms().contains(position);
+    }
+
+    /**
+     * Returns whether the commit index covers everything committed in earlier terms, and everything that the current
+     * leader had committed when it was last heard from. A new leader knows the former only once it commits an entry of
+     * its own. A lagging follower learns the latter one batch at a time.
+     */
+    public boolean hasAllCommittedEntries() {
+        return hasCommittedInTerm() && (state.role() == Role.LEADER || log.commitIndex() >= state.leaderCommitIndex());
+    }
+
+    private boolean hasCommittedInTerm() {
+        return log.terms().termAt(log.commitIndex()) == state.term();
+    }
+
+    /**
+     * Counts the other members that are silent or not known to have the log on disk up to this index. While the group
+     * is quiesced, counts the unreachable members instead. Returns 0 on a member that is not the leader.
+     */
+    public int countLaggingMembers(long index) {
+        LeaderState leadership = state.leadership();
+        if (leadership == null) {
+            return 0;
+        }
+        return isQuiesced()
+                ? (int) leadership.peers().keySet().stream()
+                        .filter(this::isUnreachable)
+                        .count()
+                : leadership.countOutOfSyncMembers(index, state.nowMillis());
+    }
+
+    /**
+     * Counts the voters, including this one, that responded recently and have the log on disk up to this index. While
+     * the group is quiesced, counts the reachable voters instead. Returns 0 on a member that is not the leader.
+     */
+    public int countInSyncVoters(long index) {
+        LeaderState leadership = state.leadership();
+        if (leadership == null) {
+            return 0;
+        }
+        return isQuiesced()
+                ? quiescence.reachableVoters().size()
+                : leadership.countInSyncVoters(index, state.nowMillis());
+    }
+
+    /** See {@link LeaderState#forEachVoter}. Does nothing on a member that is not the leader. */
+    public void forEachVoter(ObjLongConsumer<NodeId> action) {
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            leadership.forEachVoter(action);
+        }
+    }
+
+    /** Returns the membership in effect. After a change, this is a different object. */
+    public Membership membership() {
+        return state.membership();
+    }
+
+    /** Returns whether {@link #membership} is known to be committed. */
+    public boolean isMembershipCommitted() {
+        return state.isMembershipCommitted();
+    }
+
+    /**
+     * Returns false while this member recovers from the loss of its disk. It may then have voted in this term or a
+     * later one, or acknowledged entries that it no longer has. That stops mattering once a configuration that removes
+     * its vote is committed (decision 008).
+     */
+    public boolean isRecovered() {
+        return state.isRecovered();
+    }
+
+    /**
+     * Returns whether the caller must set the log aside and restart this member, empty, in its next incarnation. The
+     * member has asked to be rebuilt, and the group has removed its vote. All its votes and acknowledgements precede
+     * that removal.
+     */
+    public boolean mustDiscardLog() {
+        return rebuild.mustDiscardLog();
+    }
+
+    /** Returns whether this member is quiesced: it sends no heartbeats and runs no election timer. */
+    public boolean isQuiesced() {
+        return state.quiescence().isQuiesced();
+    }
+
+    /** Returns whether the last report about this node was {@link Input.PeerUnreachable}. */
+    public boolean isUnreachable(NodeId node) {
+        return quiescence.isUnreachable(node);
+    }
+
+    public RaftStatus status() {
+        LeaderState leadership = state.leadership();
+        return new RaftStatus(
+                state.self(),
+                state.role(),
+                state.hardState(),
+                state.leader(),
+                state.membership(),
+                log.start(),
+                log.last(),
+                log.commitIndex(),
+                log.durableIndex(),
+                leadership == null ? new TreeMap<>() : leadership.status(state.nowMillis()));
+    }
+}

@@ -1,0 +1,125 @@
+package io.millrace.raft.core;
+
+import io.millrace.raft.leader.ConfChangePlanner;
+import io.millrace.raft.leader.LeaderState;
+import io.millrace.raft.membership.ChangeRejection;
+import io.millrace.raft.membership.MembershipChange;
+import io.millrace.raft.membership.MembershipCodec;
+import io.millrace.raft.message.CommandResult;
+import io.millrace.raft.message.Input;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Payload;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeSet;
+
+/**
+ * Membership changes (§4.1): the leader moves the group towards the target membership, one server at a time.
+ *
+ * <p>{@link ConfChangePlanner} plans the next change, and {@link ConfChangeRules} decides whether it is safe to start it now.
+ */
+final class Reconfiguration {
+    private final RaftState state;
+    private final RaftLog log;
+    private final ConfChangeRules rules;
+
+    /** Kept in every role, so that a new leader continues the work. Empty means that there is no target. */
+    private NavigableSet<NodeId> targetVoters = new TreeSet<>();
+
+    Reconfiguration(RaftState state, ConfChangeRules rules) {
+        this.state = state;
+        this.log = state.log();
+        this.rules = rules;
+    }
+
+    NavigableSet<NodeId> targetVoters() {
+        return targetVoters;
+    }
+
+    void onTarget(Input.TargetVoters target) {
+        targetVoters = new TreeSet<>(target.voters());
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            leadership.planner().setTarget(targetVoters);
+            advance();
+        }
+    }
+
+    void onMembers(Input.TargetMembers members) {
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            leadership.planner().setMembers(members.voters(), members.learners());
+            advance();
+        }
+    }
+
+    void onChangeMembership(MembershipChange change) {
+        Optional<ChangeRejection> refusal = rejectionOf(change);
+        if (refusal.isPresent()) {
+            state.out().result(new CommandResult.ChangeRejected(refusal.get()));
+        } else {
+            state.out().result(new CommandResult.ChangeStarted(beginChange(change)));
+        }
+    }
+
+    /**
+     * Starts the next planned change if it is allowed now, and transfers leadership if the target requires that. Does
+     * nothing on a member that is not the leader.
+     */
+    void advance() {
+        LeaderState leadership = state.leadership();
+        if (leadership == null) {
+            return;
+        }
+        leadership
+                .nextChange(state.nowMillis())
+                .filter(change -> rejectionOf(change).isEmpty())
+                .ifPresent(this::beginChange);
+        if (state.isMembershipCommitted()) {
+            leadership.transferForReassignment(state.nowMillis(), log.commitIndex(), state.out());
+        }
+    }
+
+    /** Stops replicating to removed members, and steps down if the leader is no longer a voter (§4.2.2). */
+    void onChangeCommitted(LeaderState leadership) {
+        leadership.dropRemovedPeers(state.nowMillis(), log.commitIndex(), state.out());
+        if (!state.membership().isVoter(state.self())) {
+            leadership.transferToMostUpToDate(state.out());
+            state.stepDown();
+        }
+    }
+
+    private Optional<ChangeRejection> rejectionOf(MembershipChange change) {
+        LeaderState leadership = state.leadership();
+        if (leadership == null) {
+            return Optional.of(ChangeRejection.NOT_LEADER);
+        }
+        if (leadership.isTransferring()) {
+            return Optional.of(ChangeRejection.TRANSFERRING);
+        }
+        return rules.rejection(
+                change,
+                state.membership(),
+                log.configurations().latestIndex(),
+                leadership.noOpIndex(),
+                log.commitIndex(),
+                leadership.hasCaughtUp(change.node(), state.nowMillis()));
+    }
+
+    /** Appends the configuration entry and returns its index. */
+    private long beginChange(MembershipChange change) {
+        Payload changed = MembershipCodec.encode(change.applyTo(state.membership()));
+        Entry entry = state.appendAsLeader(EntryType.CONFIGURATION, changed);
+        state.out().append(List.of(entry));
+        state.persistConfigurations();
+        LeaderState leadership = Objects.requireNonNull(state.leadership());
+        leadership.changeMembership(state.membership(), state.nowMillis());
+        leadership.sendHeartbeats(state.nowMillis(), log.commitIndex(), state.out()); // Contacts a new member at once.
+        leadership.replicate(state.out());
+        return entry.index();
+    }
+}

@@ -1,0 +1,174 @@
+package io.millrace.raft.journal;
+
+import akka.persistence.AtomicWrite;
+import akka.persistence.PersistentRepr;
+import akka.persistence.journal.japi.AsyncWriteJournal;
+import akka.serialization.Serialization;
+import akka.serialization.SerializationExtension;
+import com.typesafe.config.Config;
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import scala.concurrent.Future;
+import scala.jdk.javaapi.FutureConverters;
+
+/**
+ * An Akka Persistence journal backed by a single LevelDB database. It is designed for many actors that write rarely but
+ * simultaneously: a thousand elections share a few fsyncs instead of waiting for a thousand sequential ones (see
+ * {@link GroupCommit}).
+ *
+ * <p>Akka instantiates it when it is selected by {@code akka.persistence.journal.plugin}. The {@code dir} setting in
+ * the plugin's section specifies the directory.
+ */
+public final class GroupCommitJournal extends AsyncWriteJournal {
+    private final Serialization serialization;
+    private final Executor blocking;
+    private final LevelDb db;
+    private final GroupCommit commits;
+
+    /**
+     * Loads LevelDB's native library now instead of at its first use.
+     *
+     * @throws LinkageError if the library cannot be loaded
+     */
+    public static void loadNativeLibrary() {
+        LevelDb.loadNativeLibrary();
+    }
+
+    /**
+     * Opens the journal.
+     *
+     * @param config the plugin's configuration section
+     */
+    public GroupCommitJournal(Config config) {
+        File directory = new File(config.getString("dir"));
+        this.serialization = SerializationExtension.get(context().system());
+        this.blocking = context().system().dispatchers().lookup(config.getString("blocking-dispatcher"));
+        try {
+            this.db = LevelDb.openOrRecreate(directory);
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot open the journal in " + directory, e);
+        }
+        LongConsumer onFsync = context()
+                .system()
+                .settings()
+                .setup()
+                .get(JournalFsyncListener.class)
+                .<LongConsumer>map(listener -> listener::onFsync)
+                .orElse(nanos -> {});
+        this.commits = new GroupCommit(
+                changes -> {
+                    long startNanos = System.nanoTime();
+                    db.write(changes);
+                    onFsync.accept(System.nanoTime() - startNanos);
+                },
+                blocking);
+    }
+
+    @Override
+    public void postStop() throws Exception {
+        db.close();
+        super.postStop();
+    }
+
+    /** Writes the events. An empty result means that all writes succeeded. */
+    @Override
+    public Future<Iterable<Optional<Exception>>> doAsyncWriteMessages(Iterable<AtomicWrite> writes) {
+        List<Map.Entry<byte[], byte[]>> rows = new ArrayList<>();
+        for (AtomicWrite write : writes) {
+            JournalKey key = new JournalKey(write.persistenceId());
+            for (PersistentRepr event : scala.jdk.javaapi.CollectionConverters.asJava(write.payload())) {
+                rows.add(Map.entry(
+                        key.at(event.sequenceNr()),
+                        serialization.serialize(event).get()));
+            }
+        }
+        CompletionStage<Iterable<Optional<Exception>>> written = commits.write(
+                        batch -> rows.forEach(row -> batch.put(row.getKey(), row.getValue())))
+                .thenApply(done -> List.of());
+        return FutureConverters.asScala(written);
+    }
+
+    @Override
+    public Future<Void> doAsyncDeleteMessagesTo(String persistenceId, long toSequenceNr) {
+        JournalKey key = new JournalKey(persistenceId);
+        return FutureConverters.asScala(commits.write(batch -> {
+            long deleted = deletedUpTo(key);
+            long last = Math.min(toSequenceNr, highestSequenceNr(key, deleted + 1));
+            for (long sequenceNr = deleted + 1; sequenceNr <= last; sequenceNr++) {
+                batch.delete(key.at(sequenceNr));
+            }
+            if (last > deleted) {
+                batch.put(
+                        key.deletedUpTo(),
+                        ByteBuffer.allocate(Long.BYTES).putLong(last).array());
+            }
+        }));
+    }
+
+    @Override
+    public Future<Void> doAsyncReplayMessages(
+            String persistenceId,
+            long fromSequenceNr,
+            long toSequenceNr,
+            long max,
+            Consumer<PersistentRepr> replayCallback) {
+        JournalKey key = new JournalKey(persistenceId);
+        return FutureConverters.asScala(CompletableFuture.runAsync(
+                () -> {
+                    long[] left = {max};
+                    scan(key, Math.max(1, fromSequenceNr), (sequenceNr, event) -> {
+                        if (sequenceNr > toSequenceNr || left[0]-- <= 0) {
+                            return false;
+                        }
+                        replayCallback.accept(serialization
+                                .deserialize(event, PersistentRepr.class)
+                                .get());
+                        return true;
+                    });
+                },
+                blocking));
+    }
+
+    @Override
+    public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long fromSequenceNr) {
+        JournalKey key = new JournalKey(persistenceId);
+        return FutureConverters.asScala(
+                CompletableFuture.supplyAsync(() -> highestSequenceNr(key, Math.max(1, fromSequenceNr)), blocking));
+    }
+
+    private long highestSequenceNr(JournalKey key, long from) {
+        long[] highest = {deletedUpTo(key)};
+        scan(key, from, (sequenceNr, event) -> {
+            highest[0] = sequenceNr;
+            return true;
+        });
+        return highest[0];
+    }
+
+    private long deletedUpTo(JournalKey key) {
+        byte[] value = db.get(key.deletedUpTo());
+        return value == null ? 0 : ByteBuffer.wrap(value).getLong();
+    }
+
+    private interface Visitor {
+        /** Visits one event and returns whether to continue the scan. */
+        boolean visit(long sequenceNr, byte[] event);
+    }
+
+    private void scan(JournalKey key, long from, Visitor visitor) {
+        db.scan(
+                key.at(from),
+                row -> key.matches(row.getKey()) && visitor.visit(key.sequenceNrOf(row.getKey()), row.getValue()));
+    }
+}

@@ -1,0 +1,317 @@
+package io.millrace.raft.leader;
+
+import io.millrace.raft.message.HardState;
+import io.millrace.raft.model.RaftSettings;
+import java.util.ArrayDeque;
+import java.util.OptionalLong;
+
+/**
+ * A leader's view of the replication progress of one follower.
+ *
+ * <p>While probing, the leader sends one message at a time to find where the logs match. While replicating, it
+ * pipelines messages within an in-flight window. At most one log read per follower is in progress.
+ */
+public final class Progress {
+    /** The number of consecutive rejections of acknowledged entries after which they no longer count as stale. */
+    private static final int STALE_REJECTIONS_LIMIT = 3;
+
+    private record Inflight(long lastIndex, int sizeBytes) {}
+
+    private final ArrayDeque<Inflight> inflight = new ArrayDeque<>();
+    private long inflightBytes;
+    private boolean probing = true;
+    private boolean probeInFlight;
+    private boolean reading;
+
+    /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */
+    private long snapshotBytes;
+
+    private boolean snapshotPaused;
+
+    /** The highest index that matches our log and is on the follower's disk. */
+    private long matchIndex;
+    /** The next entry to send. */
+    private long nextIndex;
+
+    private static final long NEVER_MILLIS = Long.MIN_VALUE / 2;
+    private static final long NOT_WAITING_MILLIS = Long.MAX_VALUE / 2;
+
+    /** The number of consecutive rejections of entries that the follower had already acknowledged. */
+    private int staleRejections;
+
+    /** The start of the current wait for a response: the time of the last response, or of the last timeout reset. */
+    private long lastActiveMillis;
+
+    private long lastResponseMillis = NEVER_MILLIS;
+    private long lastSentMillis = NEVER_MILLIS;
+    private long lastHeartbeatMillis = NEVER_MILLIS;
+    /** The time since which a commit index update has been waiting to be sent. */
+    private long commitPendingSinceMillis = NOT_WAITING_MILLIS;
+
+    /** Whether the follower has responded to a heartbeat since the latest commit index was sent. */
+    private boolean hasConfirmedCommit;
+
+    /** The incarnation of the follower that this progress refers to. */
+    private long incarnation;
+    /** Whether that incarnation has responded, as opposed to being known only from a configuration. */
+    private boolean hasResponded;
+
+    /** Whether the follower has requested a rebuild. */
+    private boolean rebuildRequested;
+
+    /** Whether the follower last reported that it is not recovering and would therefore vote. */
+    private boolean recovered;
+
+    private final CatchUpTracker catchUp = new CatchUpTracker();
+
+    Progress(long incarnation, long nextIndex, long nowMillis) {
+        this.incarnation = incarnation;
+        this.nextIndex = nextIndex;
+        this.lastActiveMillis = nowMillis;
+        catchUp.start(nextIndex - 1, nowMillis);
+    }
+
+    long incarnation() {
+        return incarnation;
+    }
+
+    /**
+     * Checks the incarnation of a response. A new incarnation means that the follower has lost its disk, so its
+     * progress is reset, even within a term.
+     *
+     * @return whether to process the response; false for an earlier incarnation, unless that one is still running
+     *     because it has not yet learned that its rebuild was approved
+     */
+    public boolean acceptIncarnation(long senderIncarnation) {
+        if (senderIncarnation == incarnation) {
+            hasResponded = true;
+            return true;
+        }
+        boolean isNext = incarnation == HardState.nextIncarnation(senderIncarnation);
+        if (isNext ? hasResponded : senderIncarnation == 0) {
+            return false;
+        }
+        incarnation = senderIncarnation;
+        hasResponded = true;
+        rebuildRequested = false;
+        recovered = false;
+        matchIndex = 0;
+        probing = true;
+        probeInFlight = false;
+        inflight.clear();
+        inflightBytes = 0;
+        resetSnapshot();
+        catchUp.start(nextIndex - 1, lastActiveMillis);
+        return true;
+    }
+
+    boolean isRecovered() {
+        return recovered;
+    }
+
+    public void setRecovered(boolean value) {
+        recovered = value;
+    }
+
+    boolean isRebuildRequested() {
+        return rebuildRequested;
+    }
+
+    public void onRebuildRequested() {
+        rebuildRequested = true;
+    }
+
+    public CatchUpTracker catchUp() {
+        return catchUp;
+    }
+
+    public long matchIndex() {
+        return matchIndex;
+    }
+
+    long nextIndex() {
+        return nextIndex;
+    }
+
+    boolean isProbing() {
+        return probing;
+    }
+
+    /** Returns whether a log read for this follower is in progress. */
+    boolean isReading() {
+        return reading;
+    }
+
+    long inflightBytes() {
+        return inflightBytes;
+    }
+
+    long lastActiveMillis() {
+        return lastActiveMillis;
+    }
+
+    boolean wasActiveSince(long millis) {
+        return lastActiveMillis >= millis;
+    }
+
+    public void onResponse(long nowMillis) {
+        lastActiveMillis = nowMillis;
+        lastResponseMillis = nowMillis;
+    }
+
+    /** Restarts the wait for a response after quiescence, during which none was expected. */
+    void resetActivityTimeout(long nowMillis) {
+        lastActiveMillis = nowMillis;
+    }
+
+    /** Returns the time since the last response, or empty if this leader has never received one. */
+    OptionalLong sinceLastResponseMillis(long nowMillis) {
+        return lastResponseMillis == NEVER_MILLIS
+                ? OptionalLong.empty()
+                : OptionalLong.of(nowMillis - lastResponseMillis);
+    }
+
+    /**
+     * Returns when the next heartbeat is due. Entries also reset the follower's election timer, but it acknowledges
+     * them only once they are on disk. Heartbeats therefore continue alongside entries while the follower is silent.
+     * Otherwise a slow disk under load would look like a lost quorum.
+     */
+    long heartbeatDueMillis(RaftSettings settings) {
+        long lastExchangeMillis = Math.max(lastActiveMillis, lastHeartbeatMillis);
+        return Math.min(
+                Math.min(lastSentMillis, lastExchangeMillis) + settings.heartbeatMillis(),
+                commitPendingSinceMillis + settings.commitNoticeMillis());
+    }
+
+    /** Records that entries or a heartbeat were sent. Both carry the commit index. */
+    public void onMessageSent(long nowMillis) {
+        lastSentMillis = nowMillis;
+        commitPendingSinceMillis = NOT_WAITING_MILLIS;
+    }
+
+    /**
+     * Records a heartbeat. A heartbeat also acts as a probe, and its response resumes replication after a lost
+     * response. Entries and snapshot chunks are not resent to a silent follower, because each copy would stay in memory
+     * behind a blocked connection.
+     */
+    void onHeartbeatSent(long nowMillis, RaftSettings settings) {
+        onMessageSent(nowMillis);
+        lastHeartbeatMillis = nowMillis;
+        snapshotPaused = nowMillis - lastActiveMillis > settings.electionTimeoutMillisMin();
+    }
+
+    boolean hasConfirmedCommit() {
+        return hasConfirmedCommit;
+    }
+
+    void onCommitAdvanced(long nowMillis) {
+        hasConfirmedCommit = false;
+        commitPendingSinceMillis = Math.min(commitPendingSinceMillis, nowMillis);
+    }
+
+    /** Returns whether a read of entries up to {@code lastIndex} may start now. */
+    boolean mayRead(long lastIndex, RaftSettings settings) {
+        if (reading || nextIndex > lastIndex) {
+            return false;
+        }
+        return probing
+                ? !probeInFlight
+                : inflight.size() < settings.inflightMessagesMax() && inflightBytes < settings.inflightBytesMax();
+    }
+
+    void onReadStarted() {
+        reading = true;
+    }
+
+    /**
+     * Records that entries from {@code firstIndex} were read and sent. {@code lastIndex < firstIndex} means that
+     * nothing was read.
+     */
+    public void onReadFinished(long firstIndex, long lastIndex, int sizeBytes) {
+        reading = false;
+        if (firstIndex != nextIndex || lastIndex < firstIndex) {
+            return; // nextIndex changed during the read, or nothing was read; the next heartbeat resumes replication
+        }
+        if (probing) {
+            probeInFlight = true;
+        } else {
+            nextIndex = lastIndex + 1;
+            inflight.add(new Inflight(lastIndex, sizeBytes));
+            inflightBytes += sizeBytes;
+        }
+    }
+
+    public void onAccepted(long newMatchIndex) {
+        hasConfirmedCommit |= newMatchIndex == matchIndex && commitPendingSinceMillis == NOT_WAITING_MILLIS;
+        staleRejections = 0;
+        matchIndex = Math.max(matchIndex, newMatchIndex);
+        nextIndex = Math.max(nextIndex, matchIndex + 1);
+        probing = false;
+        probeInFlight = false;
+        while (!inflight.isEmpty() && inflight.peekFirst().lastIndex() <= matchIndex) {
+            inflightBytes -= inflight.removeFirst().sizeBytes();
+        }
+    }
+
+    /**
+     * Handles a rejection at {@code previousIndex}. If the follower has already acknowledged that index, either the
+     * rejection is stale or the follower has lost entries, which is possible when its flush policy acknowledges before
+     * the fsync.
+     *
+     * @param retryFrom the index after the last position that may match; before the start of the log if no position in
+     *     it can match
+     * @return whether the progress changed; false for a stale rejection
+     */
+    public boolean onRejected(long previousIndex, long retryFrom) {
+        boolean wasAcknowledged = previousIndex <= matchIndex;
+        if (wasAcknowledged ? ++staleRejections < STALE_REJECTIONS_LIMIT : probing && previousIndex != nextIndex - 1) {
+            return false;
+        }
+        if (wasAcknowledged) {
+            matchIndex = 0;
+            staleRejections = 0;
+        }
+        nextIndex = Math.max(matchIndex + 1, Math.min(nextIndex, retryFrom));
+        probing = true;
+        probeInFlight = false;
+        inflight.clear();
+        inflightBytes = 0;
+        resetSnapshot();
+        return true;
+    }
+
+    // Snapshot transfer
+
+    /** Restarts the snapshot transfer at offset 0. The follower reports if it already has a part. */
+    void resetSnapshot() {
+        snapshotBytes = 0;
+        snapshotPaused = false;
+    }
+
+    /**
+     * Returns whether a chunk may be sent. One chunk is in flight at a time, and a lost one is resent after the next
+     * heartbeat.
+     */
+    boolean maySendSnapshot() {
+        return !reading && !snapshotPaused;
+    }
+
+    long snapshotBytes() {
+        return snapshotBytes;
+    }
+
+    /** Records that a snapshot read has finished, and whether a chunk was sent. */
+    public void onSnapshotRead(boolean sent) {
+        reading = false;
+        snapshotPaused |= sent;
+    }
+
+    /**
+     * Records the follower's snapshot progress. If it has the whole snapshot or made no progress, the transfer pauses
+     * until the next heartbeat. After a complete transfer, the follower's next message is an append acknowledgment.
+     */
+    public void onSnapshotReceived(long bytes, long sizeBytes) {
+        snapshotPaused = bytes >= sizeBytes || bytes <= snapshotBytes;
+        snapshotBytes = Math.max(0, bytes);
+    }
+}

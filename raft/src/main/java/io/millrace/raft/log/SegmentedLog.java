@@ -1,0 +1,746 @@
+package io.millrace.raft.log;
+
+import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.segment.EntryFrame;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.log.segment.Segment;
+import io.millrace.raft.log.segment.SegmentHeader;
+import io.millrace.raft.log.segment.SegmentIndex;
+import io.millrace.raft.log.segment.SegmentScan;
+import io.millrace.raft.log.segment.SegmentSummary;
+import io.millrace.raft.log.segment.SegmentWriter;
+import io.millrace.raft.log.segment.SparseIndex;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.model.TermStart;
+import io.millrace.raft.snapshot.Snapshot;
+import io.millrace.raft.snapshot.SnapshotCodec;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The on-disk log of one replica. See the package documentation for the format and the crash guarantees.
+ *
+ * <p><b>Threading.</b> Only one thread at a time may modify the log ({@link #append}, {@link #truncateFrom},
+ * {@link #sync}, {@link #truncatePrefix}, {@link #reset}, {@link #close}, {@link #delete}). A concurrent modification
+ * throws {@link IllegalStateException}. Any number of threads may read concurrently without waiting for the writer. A
+ * read that races with a truncation returns correct entries or throws {@link EntriesUnavailableException}.
+ *
+ * <p><b>Failures.</b> After a modification throws an {@link IOException}, all later modifications throw
+ * {@link LogFailedException} until the log is reopened. Arguments are validated before anything is written, so an
+ * {@link IllegalArgumentException} leaves the log unchanged.
+ */
+public final class SegmentedLog implements Closeable {
+    private static final SecureRandom SALTS = new SecureRandom();
+
+    private final Storage storage;
+    private LogSettings settings;
+    private final OffsetReader offsets;
+    private final LogRecovery recovery;
+    private final LogReader reader;
+    private final RedoLog.@Nullable Handle redo;
+    private final CompactedLogStore compacted;
+    private final AtomicBoolean modifying = new AtomicBoolean();
+
+    private volatile LogView view;
+
+    private final RecentFsyncs recentFsyncs = new RecentFsyncs();
+    private volatile boolean closed;
+    private volatile @Nullable Throwable failure;
+
+    private SegmentWriter writer;
+    private long durableIndex;
+
+    /** The size of the frames that were appended since the last flush, except through the redo log. */
+    private long unflushedBytes;
+
+    /** Whether a flush marker has been written for the current durable index. */
+    private boolean hasFlushMarker = true;
+    /** The position up to which the active segment's index file covers it, or 0 if it has none. */
+    private long indexedEnd;
+
+    SegmentedLog(
+            Storage storage,
+            LogSettings settings,
+            OffsetReader offsets,
+            LongSupplier salts,
+            RedoLog.@Nullable Handle redo)
+            throws IOException {
+        if (redo != null) {
+            redo.barrier(); // Recovery may truncate the log.
+        }
+        this.redo = redo;
+        this.storage = storage;
+        this.settings = settings;
+        this.offsets = offsets;
+        this.recovery = new LogRecovery(storage, settings, offsets, salts);
+        LogRecovery.Recovered recovered = recovery.recover();
+        this.writer = recovered.writer();
+        this.view = viewOf(recovered, 0);
+        this.durableIndex = view.last().index();
+        this.indexedEnd = recovered.indexedEnd();
+        this.reader = new LogReader(storage, settings, offsets, () -> this.view);
+        try {
+            this.compacted = CompactedLogStore.recover(storage, view.logStartOffset());
+        } catch (IOException | RuntimeException e) {
+            writer.close();
+            throw e;
+        }
+    }
+
+    /**
+     * Opens the log in a directory, creating it if necessary. All entries are durable when this method returns.
+     *
+     * @throws LogCorruptedException if durable data is corrupt
+     */
+    public static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets) throws IOException {
+        return open(storage, settings, offsets, SALTS::nextLong);
+    }
+
+    /** Opens a log that can share fsyncs through a redo log, if one is given. */
+    public static SegmentedLog openShared(
+            Storage storage, LogSettings settings, OffsetReader offsets, RedoLog.@Nullable Handle redo)
+            throws IOException {
+        return new SegmentedLog(storage, settings, offsets, SALTS::nextLong, redo);
+    }
+
+    /** Opens the log with a given source of segment salts, which makes simulations deterministic. */
+    static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
+            throws IOException {
+        return new SegmentedLog(storage, settings, offsets, salts, null);
+    }
+
+    /** Returns whether the directory contains a log. A log whose deletion has started does not count. */
+    public static boolean exists(Storage storage) throws IOException {
+        List<String> files = storage.list();
+        Optional<ResetIntent> reset = ResetIntent.readPending(storage, files);
+        return reset.isPresent() ? !reset.get().isDeletion() : files.stream().anyMatch(SegmentHeader::isFileName);
+    }
+
+    /** Deletes the log, in any state, and its directory. The log must not be open. */
+    public static void delete(Storage storage) throws IOException {
+        ResetIntent.DELETION.persist(storage);
+        CompactedLogStore.deleteFiles(storage); // must not outlive the intent, or a new log would adopt it
+        ResetIntent.removeFiles(storage);
+        ResetIntent.complete(storage);
+        for (String other : storage.list()) {
+            storage.delete(other); // other files in the directory are meaningless without the log
+        }
+        storage.deleteDirectory();
+    }
+
+    /**
+     * Returns the position before the first entry. It is {@link LogPosition#ZERO} until a prefix truncation or reset.
+     */
+    public LogPosition start() {
+        return view.start();
+    }
+
+    /** Returns the index of the first entry, even if it has not been appended yet. */
+    public long firstIndex() {
+        return view.firstIndex();
+    }
+
+    /**
+     * Returns the position of the last appended entry, which may not be durable, or {@link #start()} if the log is
+     * empty.
+     */
+    public LogPosition lastPosition() {
+        return view.last();
+    }
+
+    /** Returns the offset of the first record in the segments, even if it has not been appended yet. */
+    public long logStartOffset() {
+        return view.logStartOffset();
+    }
+
+    /** Returns the compacted log, which holds the remaining records of a committed prefix. */
+    public CompactedLogStore compacted() {
+        return compacted;
+    }
+
+    /** Returns the first offset that the compacted log or, if there is none, the segments cover. */
+    public long firstStoredOffset() {
+        long segmentsStart = view.logStartOffset(); // read first: a compacted log is installed before a truncation
+        return compacted.summary().map(CompactedLogSummary::startOffset).orElse(segmentsStart);
+    }
+
+    /** Returns the offset of the next record to be appended. */
+    public long nextOffset() {
+        return view.nextOffset();
+    }
+
+    /** Returns the size on disk, with the compacted log, but excluding index files and preallocated space. */
+    public long sizeBytes() {
+        long sum = compacted.summary().map(CompactedLogSummary::sizeBytes).orElse(0L);
+        for (Segment segment : view.segments()) {
+            sum += segment.end();
+        }
+        return sum;
+    }
+
+    /** Returns the segments in order, for retention decisions. The last one is the active segment. */
+    public List<SegmentSummary> segments() {
+        return view.segments().stream().map(Segment::summary).toList();
+    }
+
+    /**
+     * Returns where each term starts. The first entry of the log always counts as a start. Must be called on the writer
+     * thread.
+     */
+    public List<TermStart> termStarts() {
+        List<TermStart> all = new ArrayList<>();
+        for (Segment segment : view.segments()) {
+            for (TermStart start : segment.termStarts()) {
+                if (all.isEmpty() || all.get(all.size() - 1).term() != start.term()) {
+                    all.add(start);
+                }
+            }
+        }
+        return List.copyOf(all);
+    }
+
+    /**
+     * Appends entries. They are readable when this method returns, and durable after {@link #sync}.
+     *
+     * @throws IllegalArgumentException if their indexes, terms or offsets do not follow the last entry
+     */
+    public void append(List<Entry> entries) throws IOException {
+        validateAndModify(() -> nextOffsetsOf(entries), nextOffsets -> {
+            unflushedBytes += frameBytes(entries);
+            buffer(entries, nextOffsets);
+            writer.writeBuffered(settings);
+            publish(view.segments());
+        });
+    }
+
+    /** An append that becomes durable in the redo log. If {@code durable} fails, it needs {@link #flush}. */
+    public record SharedAppend(LogPosition last, long truncationEpoch, CompletableFuture<Void> durable) {}
+
+    /** Appends entries as {@link #append} does, but through the redo log. Returns empty, and appends nothing, if that is not possible or not worthwhile. */
+    public Optional<SharedAppend> appendShared(List<Entry> entries) throws IOException {
+        RedoLog.Handle shared = redo;
+        long bytes = frameBytes(entries);
+        long position = writer.segment().end();
+        boolean followsDurableEntries = durableIndex == view.last().index();
+        if (shared == null
+                || bytes == 0
+                || !followsDurableEntries
+                || position + bytes > settings.segmentBytes()
+                || !shared.accepts(bytes)) {
+            return Optional.empty();
+        }
+        CompletableFuture<Void> durable = new CompletableFuture<>();
+        validateAndModify(() -> nextOffsetsOf(entries), nextOffsets -> {
+            buffer(entries, nextOffsets);
+            shared.append(writer, position, writer.writeBufferedAndCopy(), durable);
+            publish(view.segments());
+        });
+        return Optional.of(new SharedAppend(view.last(), view.truncationEpoch(), durable));
+    }
+
+    /** Records that a shared append has completed successfully. Only the writer may call this. */
+    public void onDurable(SharedAppend append) {
+        if (append.truncationEpoch() == view.truncationEpoch() && append.last().index() > durableIndex) {
+            durableIndex = append.last().index();
+            hasFlushMarker = false;
+        }
+    }
+
+    private static long frameBytes(List<Entry> entries) {
+        long bytes = 0;
+        for (Entry entry : entries) {
+            bytes += EntryFrame.frameBytes(entry.payload());
+        }
+        return bytes;
+    }
+
+    /**
+     * Flushes all entries to disk. Call {@link #writeFlushMarker} afterwards unless more entries follow.
+     *
+     * @return the position of the last entry
+     */
+    public LogPosition flush() throws IOException {
+        LogView current = view;
+        modify(this::doFlush);
+        return current.last();
+    }
+
+    /** Returns the times of the latest fsyncs, which the log's writer records. */
+    public RecentFsyncs recentFsyncs() {
+        return recentFsyncs;
+    }
+
+    /**
+     * Writes a flush marker if the last entry has been flushed. Recovery can then distinguish corruption of that entry
+     * from a torn write.
+     */
+    public void writeFlushMarker() throws IOException {
+        modify(this::doWriteFlushMarker);
+    }
+
+    /** Flushes all entries and writes a flush marker. Equivalent to {@link #flush} followed by {@link #writeFlushMarker}. */
+    public LogPosition sync() throws IOException {
+        LogPosition last = flush();
+        writeFlushMarker();
+        return last;
+    }
+
+    /**
+     * Durably removes all entries from the given index on. Does nothing if there are none.
+     *
+     * @throws IllegalArgumentException if the index is before the first entry
+     */
+    public void truncateFrom(long index) throws IOException {
+        if (index < view.firstIndex()) {
+            throw new IllegalArgumentException(
+                    "cannot truncate from entry " + index + ": the log starts at " + view.firstIndex());
+        }
+        modify(() -> doTruncateFrom(index));
+    }
+
+    /**
+     * Starts a new segment unless the active one is empty. Only sealed segments can be removed by prefix truncation.
+     */
+    public void roll() throws IOException {
+        modify(() -> {
+            if (!writer.segment().isEmpty()) {
+                doRoll();
+            }
+        });
+    }
+
+    /**
+     * Returns the position at which the log can start if the entries up to the given index are no longer needed. Only
+     * whole segments are removed, and never the active one. Returns {@link #start()} if nothing can be removed.
+     */
+    public LogPosition prefixTruncationPoint(long index) {
+        LogView current = view;
+        int kept = 0;
+        while (kept + 1 < current.segments().size() && current.lastIndexOf(kept) <= index) {
+            kept++;
+        }
+        return current.segments().get(kept).header().previous();
+    }
+
+    /**
+     * Durably deletes the segments that a snapshot covers. After a crash, the log has either the old or the new start.
+     * A compacted log that ends before the new start is deleted too.
+     *
+     * @param snapshot a snapshot at a position returned by {@link #prefixTruncationPoint}; ignored if a later snapshot has
+     *     replaced that position
+     */
+    public void truncatePrefix(Snapshot snapshot) throws IOException {
+        modify(() -> doTruncatePrefix(snapshot));
+    }
+
+    /** Changes the size at which a new segment is started. Only the writer may call this. */
+    public void setSegmentBytes(long bytes) {
+        settings = settings.withSegmentBytes(bytes);
+    }
+
+    /** Returns the snapshot that replaces the entries up to {@link #start()}, or empty if the log starts at zero. */
+    public Optional<Snapshot> startSnapshot() throws IOException {
+        LogPosition start = view.start();
+        return start.index() == 0 ? Optional.empty() : Optional.of(SnapshotCodec.decode(encodedSnapshot(start)));
+    }
+
+    /**
+     * Returns {@link #startSnapshot()} in the encoding of {@link SnapshotCodec}.
+     *
+     * @throws EntriesUnavailableException if the log does not currently start at this position
+     */
+    public Payload encodedSnapshot(LogPosition position) throws IOException {
+        checkOpen();
+        if (!position.equals(view.start())) {
+            throw new EntriesUnavailableException("The log in " + storage + " does not start at " + position);
+        }
+        try {
+            return SnapshotFile.read(storage, SnapshotFile.nameOf(position));
+        } catch (NoSuchFileException deletedConcurrently) {
+            throw new EntriesUnavailableException("The log in " + storage + " no longer starts at " + position);
+        }
+    }
+
+    /**
+     * Durably deletes all entries and restarts the log after the snapshot. A replica does this when it needs entries
+     * that its peers no longer have. The operation is atomic with respect to crashes. A compacted log
+     * that ends before the snapshot is deleted first, so install the leader's compacted log before this call.
+     */
+    public void reset(Snapshot snapshot) throws IOException {
+        LogPosition start = snapshot.position();
+        modify(() -> {
+            cancelRedoRecords();
+            compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
+            // Publish an empty log to readers before deleting any file.
+            Segment empty = new Segment(new SegmentHeader(start, snapshot.nextOffset(), 0));
+            view = new LogView(List.of(empty), start, snapshot.nextOffset(), view.truncationEpoch() + 1);
+            writer.close();
+            SnapshotFile.write(storage, snapshot);
+            ResetIntent reset = new ResetIntent(start, snapshot.nextOffset());
+            reset.persist(storage);
+            LogRecovery.Recovered fresh = recovery.completeReset(reset);
+            writer = fresh.writer();
+            view = viewOf(fresh, view.truncationEpoch());
+            durableIndex = start.index();
+            indexedEnd = 0;
+            reader.closeFiles();
+        });
+    }
+
+    /**
+     * Returns the existing entries of a range, as many as fit into {@code maxBytes} of payload. The first entry is
+     * returned regardless of its size.
+     *
+     * @throws EntriesUnavailableException if {@code from} is before the start of the log, or entries were truncated
+     *     during the call
+     * @throws LogCorruptedException if the data on disk is corrupt
+     */
+    public List<Entry> read(long from, long toInclusive, int maxBytes) throws IOException {
+        checkOpen();
+        return reader.read(from, toInclusive, maxBytes);
+    }
+
+    /**
+     * Reads the entries with a range of offsets, up to the end of a segment. Throws as {@link #read} does.
+     *
+     * @param maxBytes as in {@link #read}, except that an entry that starts before the range does not count
+     */
+    public List<Entry> readRange(long offset, long endOffset, long toInclusive, int maxBytes) throws IOException {
+        checkOpen();
+        return reader.readRange(offset, endOffset, toInclusive, maxBytes);
+    }
+
+    /**
+     * Returns the offset after the last record up to the given index, which must be at least {@code start().index()}.
+     */
+    public long nextOffsetAt(long index) throws IOException {
+        checkOpen();
+        return reader.nextOffsetAt(index);
+    }
+
+    /**
+     * Returns the index of the entry that contains the given offset.
+     *
+     * @throws EntriesUnavailableException if the offset is before the start of the log
+     * @throws IllegalArgumentException if the offset has not been appended yet
+     */
+    public long indexOfOffset(long offset) throws IOException {
+        checkOpen();
+        return reader.indexOfOffset(offset);
+    }
+
+    /**
+     * Returns verified payloads for zero-copy sending, starting at the entry that contains the given offset.
+     *
+     * @param toIndex the last entry to include
+     * @param maxBytes the maximum total payload size
+     * @return empty if the first payload is too small to benefit, is larger than {@code maxBytes}, or is invalid
+     */
+    public Optional<FileSlice> slice(long offset, long toIndex, int maxBytes) throws IOException {
+        checkOpen();
+        return reader.slice(offset, toIndex, maxBytes);
+    }
+
+    /** Returns the index of the first entry that has a record with this timestamp or a later one. */
+    public OptionalLong indexOfTimestamp(long timestampMillis) throws IOException {
+        checkOpen();
+        return reader.indexOfTimestamp(timestampMillis);
+    }
+
+    /** Closes the files that are open only for reading. Later reads reopen them. Thread-safe. */
+    public void closeReadFiles() throws IOException {
+        reader.closeFiles();
+    }
+
+    /**
+     * Flushes all entries, releases preallocated space and closes the files. A failed log is closed without flushing.
+     */
+    @Override
+    public void close() throws IOException {
+        if (closed) {
+            return;
+        }
+        try {
+            if (failure == null) {
+                modify(this::prepareForClose);
+            }
+        } finally {
+            closed = true;
+            compacted.close();
+            writer.close();
+            reader.closeFiles();
+        }
+    }
+
+    /** Closes the log and durably deletes it together with its directory. */
+    public void delete() throws IOException {
+        closed = true;
+        compacted.close();
+        writer.close();
+        reader.closeFiles();
+        delete(storage);
+    }
+
+    private interface Modification<T> {
+        void run(T checked) throws IOException;
+    }
+
+    private interface PlainModification {
+        void run() throws IOException;
+    }
+
+    private void modify(PlainModification change) throws IOException {
+        validateAndModify(() -> Boolean.TRUE, checked -> change.run());
+    }
+
+    /**
+     * Runs a validation and then a modification. An exception from the validation is harmless, but an exception from
+     * the modification marks the log as failed.
+     */
+    private <T> void validateAndModify(Supplier<T> check, Modification<T> change) throws IOException {
+        if (!modifying.compareAndSet(false, true)) {
+            throw new IllegalStateException("concurrent modification of the log in " + storage);
+        }
+        try {
+            checkOpen();
+            Throwable earlier = failure;
+            if (earlier != null) {
+                throw new LogFailedException(storage, earlier);
+            }
+            T checked = check.get();
+            try {
+                change.run(checked);
+            } catch (IOException | RuntimeException | Error e) {
+                failure = e;
+                writer.discardBuffer();
+                throw e;
+            }
+        } finally {
+            modifying.set(false);
+        }
+    }
+
+    private void checkOpen() throws LogClosedException {
+        if (closed) {
+            throw new LogClosedException("The log in " + storage + " is closed");
+        }
+    }
+
+    /** Validates the entries and returns the next offset after each of them. */
+    private long[] nextOffsetsOf(List<Entry> entries) {
+        LogPosition previous = view.last();
+        long[] nextOffsets = new long[entries.size()];
+        long next = view.nextOffset();
+        for (int i = 0; i < nextOffsets.length; i++) {
+            Entry entry = entries.get(i);
+            if (entry.index() != previous.index() + 1 || entry.term() < previous.term()) {
+                throw new IllegalArgumentException("entry " + entry.position() + " does not follow " + previous);
+            }
+            if (entry.type() == EntryType.DATA) {
+                next = offsets.nextOffset(entry.payload(), next);
+            }
+            nextOffsets[i] = next;
+            previous = entry.position();
+        }
+        return nextOffsets;
+    }
+
+    private void buffer(List<Entry> entries, long[] nextOffsets) throws IOException {
+        for (int i = 0; i < nextOffsets.length; i++) {
+            Entry entry = entries.get(i);
+            int frameBytes = EntryFrame.frameBytes(entry.payload());
+            Segment active = writer.segment();
+            if (!active.isEmpty() && active.end() + frameBytes > settings.segmentBytes()) {
+                writer.writeBuffered(settings);
+                doRoll();
+                active = writer.segment();
+            }
+            writer.put(entry.type().code(), entry.index(), entry.term(), durableIndex, nextOffsets[i], entry.payload());
+            active.add(
+                    entry.index(),
+                    entry.term(),
+                    nextOffsets[i],
+                    entry.type() == EntryType.DATA ? offsets.maxTimestamp(entry.payload()) : OffsetReader.NO_TIMESTAMP,
+                    frameBytes,
+                    active.activeSparseIndex(),
+                    settings.indexIntervalBytes());
+        }
+    }
+
+    private void publish(List<Segment> segments) {
+        Segment active = writer.segment();
+        view = new LogView(segments, active.last(), active.nextOffset(), view.truncationEpoch());
+    }
+
+    /**
+     * Rolls the active segment. It is durable before its successor is created, and the successor is durable before it
+     * receives frames.
+     */
+    private void doRoll() throws IOException {
+        Segment sealed = writer.segment();
+        writer.truncateToEnd();
+        writer.fsync();
+        durableIndex = sealed.last().index();
+        writeIndex(sealed);
+        writer.close();
+        writer = recovery.createSegment(sealed.last(), sealed.nextOffset());
+        sealed.seal();
+        indexedEnd = 0;
+        List<Segment> segments = new ArrayList<>(view.segments());
+        segments.add(writer.segment());
+        publish(List.copyOf(segments));
+    }
+
+    private void writeIndex(Segment segment) throws IOException {
+        segment.toIndex(segment.activeSparseIndex()).write(storage, segment.firstIndex());
+        indexedEnd = segment.end();
+    }
+
+    private void doFlush() throws IOException {
+        long last = view.last().index();
+        if (last > durableIndex) {
+            if (redo == null) {
+                writer.fsync();
+            } else {
+                redo.fsync(writer, unflushedBytes);
+            }
+            unflushedBytes = 0;
+            durableIndex = last;
+            hasFlushMarker = false;
+        }
+    }
+
+    private void doWriteFlushMarker() throws IOException {
+        if (!hasFlushMarker
+                && durableIndex == view.last().index()
+                && !writer.segment().isEmpty()) {
+            writer.writeFlushMarker();
+            hasFlushMarker = true;
+        }
+    }
+
+    private void doTruncateFrom(long index) throws IOException {
+        LogView before = view;
+        if (index > before.last().index()) {
+            return;
+        }
+        cancelRedoRecords();
+        int number = before.segmentOf(index);
+        Segment shortened;
+        Segment old = before.segments().get(number);
+        StorageFile file = storage.open(old.fileName());
+        SegmentWriter successor;
+        try {
+            SparseIndex sparse = reader.sparseOf(old, file);
+            shortened = old.prefixBefore(sparse.floorOfIndex(index), sparse);
+            SegmentScan scan = SegmentScan.run(
+                    file, shortened, shortened.activeSparseIndex(), index, old.end(), settings, offsets);
+            if (shortened.last().index() != index - 1) {
+                throw new LogCorruptedException(
+                        storage,
+                        old.fileName(),
+                        shortened.end(),
+                        shortened.last().index() + 1,
+                        scan.problem());
+            }
+            successor = new SegmentWriter(file, shortened, file.size());
+        } catch (IOException | RuntimeException e) {
+            file.close();
+            throw e;
+        }
+        // New reads stop at the truncation point. Reads in progress notice the changed truncation epoch when they
+        // finish.
+        List<Segment> kept = new ArrayList<>(before.segments().subList(0, number));
+        kept.add(shortened);
+        writer.close();
+        writer = successor;
+        view = new LogView(List.copyOf(kept), shortened.last(), shortened.nextOffset(), before.truncationEpoch() + 1);
+
+        // otherwise the truncation is equivalent to a crash and needs no intent file
+        boolean wasDurable = index <= durableIndex;
+        if (wasDurable) {
+            TruncationIntent truncation = new TruncationIntent(index);
+            truncation.persist(storage);
+            truncation.removeFiles(storage);
+            indexedEnd = 0;
+        }
+        writer.truncateToEnd();
+        writer.fsync();
+        if (wasDurable) {
+            TruncationIntent.complete(storage);
+        }
+        durableIndex = index - 1;
+        writer.writeFlushMarker();
+        hasFlushMarker = true;
+        reader.closeFiles();
+    }
+
+    /** Must precede the replacement of the writer, which would also forget an fsync that failed in a checkpoint. */
+    private void cancelRedoRecords() throws IOException {
+        if (redo != null) {
+            redo.barrier();
+            writer.file().checkNotFailed();
+        }
+    }
+
+    private void deleteSegment(Segment segment) throws IOException {
+        storage.delete(segment.fileName());
+        storage.delete(SegmentIndex.fileName(segment.firstIndex()));
+        storage.syncDirectory();
+    }
+
+    private void doTruncatePrefix(Snapshot snapshot) throws IOException {
+        LogView before = view;
+        int dropped = 1;
+        while (dropped < before.segments().size()
+                && !before.segments().get(dropped).header().previous().equals(snapshot.position())) {
+            dropped++;
+        }
+        if (dropped == before.segments().size()) {
+            return;
+        }
+        compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
+        SnapshotFile.write(storage, snapshot);
+        publish(List.copyOf(before.segments().subList(dropped, before.segments().size())));
+        // Delete the oldest segment first, so that a crash never leaves a gap.
+        for (int i = 0; i < dropped; i++) {
+            deleteSegment(before.segments().get(i));
+        }
+        SnapshotFile.deleteAllExcept(storage, SnapshotFile.nameOf(snapshot.position()));
+        reader.closeFiles();
+    }
+
+    private void prepareForClose() throws IOException {
+        doFlush();
+        doWriteFlushMarker();
+        Segment active = writer.segment();
+        if (indexedEnd < active.end() && !active.isEmpty()) {
+            writer.truncateToEnd();
+            writer.writeFlushMarker();
+            writer.fsync();
+            writeIndex(active);
+        }
+    }
+
+    private static LogView viewOf(LogRecovery.Recovered recovered, long truncationEpoch) {
+        Segment active = recovered.writer().segment();
+        return new LogView(recovered.segments(), active.last(), active.nextOffset(), truncationEpoch);
+    }
+}

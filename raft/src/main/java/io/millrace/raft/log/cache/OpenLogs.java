@@ -1,0 +1,70 @@
+package io.millrace.raft.log.cache;
+
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.routing.MemberId;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** The open logs of a broker, ordered by replica name. Thread-safe. */
+public final class OpenLogs {
+    private final ConcurrentSkipListMap<String, OpenLog> logs = new ConcurrentSkipListMap<>();
+    private final ReadAheadCache readAheadCache = new ReadAheadCache(ReadAheadCache.SLOTS);
+    private final ValidatedSliceCache slices = new ValidatedSliceCache(ValidatedSliceCache.CAPACITY);
+
+    private final Optional<RedoLog> redoLog;
+
+    /** Creates an instance whose logs share no fsyncs. */
+    public OpenLogs() {
+        this.redoLog = Optional.empty();
+    }
+
+    public OpenLogs(RedoLog redoLog) {
+        this.redoLog = Optional.of(redoLog);
+    }
+
+    public Optional<RedoLog> redoLog() {
+        return redoLog;
+    }
+
+    /** @param onCorruption receives a description of corruption found in the log; called from any thread */
+    public record OpenLog(MemberId member, SegmentedLog log, Consumer<String> onCorruption) {}
+
+    /** Returns the read-ahead cache shared by all logs. */
+    public ReadAheadCache readAheadCache() {
+        return readAheadCache;
+    }
+
+    /** Returns the counterpart of {@link #readAheadCache()} for zero-copy reads. */
+    public ValidatedSliceCache slices() {
+        return slices;
+    }
+
+    public void register(MemberId replica, SegmentedLog log, Consumer<String> onCorruption) {
+        logs.put(replica.entityId(), new OpenLog(replica, log, onCorruption));
+    }
+
+    public void unregister(MemberId replica) {
+        logs.remove(replica.entityId());
+    }
+
+    /** Returns the first log whose replica name sorts after the given one, if any. */
+    public Optional<OpenLog> after(String replica) {
+        return Optional.ofNullable(logs.higherEntry(replica)).map(Map.Entry::getValue);
+    }
+
+    public int count() {
+        return logs.size();
+    }
+
+    /** Returns the total size of the logs with each label, excluding indexes and preallocated space. */
+    public Map<String, Long> sizeBytesBy(Function<MemberId, String> label) {
+        Map<String, Long> sizes = new HashMap<>();
+        logs.values().forEach(open -> sizes.merge(label.apply(open.member()), open.log().sizeBytes(), Long::sum));
+        return sizes;
+    }
+}

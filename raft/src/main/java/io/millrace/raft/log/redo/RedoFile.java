@@ -1,0 +1,138 @@
+package io.millrace.raft.log.redo;
+
+import io.millrace.raft.log.segment.SegmentHeader;
+import io.millrace.raft.log.storage.BufferPool;
+import io.millrace.raft.log.storage.ChannelFile;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.storage.StorageFile;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.zip.CRC32C;
+
+/** One file of the redo log. The package documentation has the format. Not thread-safe. */
+final class RedoFile implements Closeable {
+    private static final int CRC = 8;
+    private static final int LENGTH = 12;
+    private static final int HEADER_BYTES = 16;
+
+    /** The maximum size of the records of one group. */
+    static final int GROUP_BYTES_MAX = BufferPool.BUFFER_BYTES - HEADER_BYTES;
+
+    private static final Pattern NAME = Pattern.compile("[0-9]{20}-[0-9a-f]{16}\\.redo");
+    private static final byte[] ZEROS = new byte[ChannelFile.BLOCK_BYTES];
+
+    /** Receives the records of a file in order. */
+    interface Visitor {
+        void visit(RedoRecord record) throws IOException;
+    }
+
+    private final String name;
+    private final StorageFile file;
+    private final long salt;
+    private long end;
+
+    RedoFile(String name, StorageFile file) {
+        this.name = name;
+        this.file = file;
+        this.salt = HexFormat.fromHexDigitsToLong(name, name.indexOf('-') + 1, name.indexOf('.'));
+    }
+
+    static String nameOf(long number, long salt) {
+        return SegmentHeader.digits(number) + "-" + HexFormat.of().toHexDigits(salt) + ".redo";
+    }
+
+    /** Returns the names of the files, oldest first. */
+    static List<String> names(Storage directory) throws IOException {
+        return directory.list().stream()
+                .filter(NAME.asMatchPredicate())
+                .sorted()
+                .toList();
+    }
+
+    /** Deletes files, oldest first, because a barrier must outlive the records that it cancels. */
+    static void deleteInOrder(Storage directory, List<String> names) throws IOException {
+        for (String name : names) {
+            directory.delete(name);
+            directory.syncDirectory();
+        }
+    }
+
+    /** Durably appends one group and returns its size in bytes. After a failure, nothing more may be appended. */
+    int append(List<RedoRecord> records) throws IOException {
+        ByteBuffer group = BufferPool.SHARED.acquire();
+        try {
+            group.putLong(salt + end).position(HEADER_BYTES);
+            records.forEach(record -> record.writeTo(group));
+            int length = group.position();
+            group.putInt(LENGTH, length).putInt(CRC, checksum(group, length));
+            group.put(ZEROS, 0, padded(length) - length);
+            file.write(group.flip(), end);
+            file.flush();
+            end += padded(length);
+            return padded(length);
+        } finally {
+            BufferPool.SHARED.release(group);
+        }
+    }
+
+    /**
+     * Reads all records, except those of a torn last group.
+     *
+     * @throws IOException if a valid group follows an invalid one, which must therefore have been durable
+     */
+    void read(Visitor visitor) throws IOException {
+        ByteBuffer group = BufferPool.SHARED.acquire();
+        try {
+            long position = 0;
+            while (readGroup(position, group)) {
+                while (group.hasRemaining()) {
+                    visitor.visit(RedoRecord.readFrom(group));
+                }
+                position += padded(group.limit());
+            }
+            for (long later = position, size = file.size(); later < size; later += ChannelFile.BLOCK_BYTES) {
+                if (readGroup(later, group)) {
+                    throw new IOException(name + " is corrupt at byte " + position
+                            + ", so any replica on this broker may" + " lack its last entries");
+                }
+            }
+        } finally {
+            BufferPool.SHARED.release(group);
+        }
+    }
+
+    /** Returns whether a valid group starts here. If so, its records remain in the buffer. */
+    private boolean readGroup(long position, ByteBuffer group) throws IOException {
+        if (file.read(group.clear().limit(HEADER_BYTES), position) < HEADER_BYTES
+                || group.getLong(0) != salt + position) {
+            return false;
+        }
+        int length = group.getInt(LENGTH);
+        if (length <= HEADER_BYTES
+                || length > group.capacity()
+                || file.read(group.clear().limit(length), position) < length) {
+            return false;
+        }
+        group.position(HEADER_BYTES);
+        return group.getInt(CRC) == checksum(group, length);
+    }
+
+    private static int checksum(ByteBuffer group, int length) {
+        CRC32C crc = new CRC32C();
+        crc.update(group.slice(LENGTH, length - LENGTH));
+        return (int) crc.getValue();
+    }
+
+    private static int padded(int length) {
+        return length + Math.floorMod(-length, ChannelFile.BLOCK_BYTES);
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+}

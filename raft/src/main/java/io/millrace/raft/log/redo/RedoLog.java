@@ -1,0 +1,390 @@
+package io.millrace.raft.log.redo;
+
+import io.millrace.raft.log.segment.SegmentFile;
+import io.millrace.raft.log.segment.SegmentHeader;
+import io.millrace.raft.log.segment.SegmentWriter;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.model.Payload;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A broker's redo log, in which the small appends of many logs share one fsync. When it is full or failing, the logs
+ * fsync their own segments. Thread-safe.
+ */
+public final class RedoLog implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(RedoLog.class);
+
+    /** A larger append costs more to write twice than to fsync by itself. */
+    static final int APPEND_BYTES_MAX = 64 * 1024;
+
+    private static final long QUEUE_BYTES_MAX = 16 << 20;
+    private static final long CHECKPOINT_SECONDS = 30;
+
+    private record Pending(RedoRecord record, CompletableFuture<Void> durable) {}
+
+    /** A log's latest record. Its earlier segments were flushed before they were closed. */
+    private record Latest(SegmentFile segment, CompletableFuture<Void> durable) {}
+
+    /** Where the work runs. Neither executor may interrupt a task, because that closes the file that it is using. */
+    record Threads(Executor commits, Executor checkpoints, Runnable shutdown) {}
+
+    private final Storage directory;
+    private final RedoReplay.Logs replicas;
+    private final long bytesMax;
+    private final Threads threads;
+    private final LongSupplier salts;
+    private final LongConsumer fsyncNanos;
+    private final RedoPolicy policy = new RedoPolicy();
+    private final Queue<Pending> queue = new ConcurrentLinkedQueue<>();
+    private final AtomicLong queuedBytes = new AtomicLong();
+    private final AtomicLong fileBytes = new AtomicLong();
+    private final AtomicBoolean commitScheduled = new AtomicBoolean();
+    private final AtomicBoolean checkpointScheduled = new AtomicBoolean();
+
+    /** Invariant: it has every log with a record that is queued, or that a replay might apply. */
+    private final Map<String, Latest> logs = new ConcurrentHashMap<>();
+
+    /** Set by any I/O error, until a checkpoint succeeds. */
+    private volatile boolean failing;
+
+    /** Guards the fields below and removals from the queue. Fair, so that commits cannot starve a checkpoint. */
+    private final ReentrantLock writeLock = new ReentrantLock(true);
+
+    private final List<String> names = new ArrayList<>();
+    private @Nullable RedoFile current;
+    private long lastFileNumber;
+    private boolean closed;
+
+    /** @param directory must have been replayed */
+    RedoLog(
+            Storage directory,
+            RedoReplay.Logs replicas,
+            long bytesMax,
+            Threads threads,
+            LongSupplier salts,
+            LongConsumer fsyncNanos) {
+        this.directory = directory;
+        this.replicas = replicas;
+        this.bytesMax = bytesMax;
+        this.threads = threads;
+        this.salts = salts;
+        this.fsyncNanos = fsyncNanos;
+    }
+
+    /**
+     * Replays the redo log, and starts its two threads. No log may be open yet.
+     *
+     * @param replicas the parent of the logs' directories
+     * @param bytesMax the size on disk at which appends are refused; a checkpoint starts at half of it
+     * @param fsyncNanos receives the duration of each group's write and fsync
+     * @throws IOException if the redo log is corrupt, or the disk fails
+     */
+    public static RedoLog start(Path directory, Path replicas, long bytesMax, LongConsumer fsyncNanos)
+            throws IOException {
+        RedoReplay.run(directory, replicas);
+        Storage storage = FileStorage.in(directory);
+        ExecutorService commits = Executors.newSingleThreadExecutor(new DefaultThreadFactory("redo-commit", true));
+        ScheduledExecutorService checkpoints =
+                Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("redo-checkpoint", true));
+        Threads threads = new Threads(commits, checkpoints, () -> {
+            commits.shutdown();
+            checkpoints.shutdown();
+        });
+        RedoLog log = new RedoLog(
+                storage, RedoReplay.Logs.in(replicas), bytesMax, threads, new SecureRandom()::nextLong, fsyncNanos);
+        var unused = checkpoints.scheduleWithFixedDelay(
+                log::checkpoint, CHECKPOINT_SECONDS, CHECKPOINT_SECONDS, TimeUnit.SECONDS);
+        return log;
+    }
+
+    /**
+     * Returns the handle of one log.
+     *
+     * @param log the name of its directory, in ASCII
+     * @param hasSpace whether the disk has space for a second copy of an append
+     */
+    public Handle handle(String log, BooleanSupplier hasSpace) {
+        return new Handle(log, hasSpace);
+    }
+
+    /** One log's access to the redo log. Only that log's writer may use it. */
+    public final class Handle {
+        private final String log;
+        private final BooleanSupplier hasSpace;
+
+        private Handle(String log, BooleanSupplier hasSpace) {
+            this.log = log;
+            this.hasSpace = hasSpace;
+        }
+
+        /** Returns whether frames of this size should go to {@link #append} now. */
+        public boolean accepts(long bytes) {
+            return bytes <= APPEND_BYTES_MAX
+                    && policy.isSharing()
+                    && !failing
+                    && queuedBytes.get() < QUEUE_BYTES_MAX
+                    && fileBytes.get() < bytesMax
+                    && hasSpace.getAsBoolean();
+        }
+
+        /**
+         * Logs frames that have been written to a segment, directly after its durable part.
+         *
+         * @param durable completed on another thread when they are durable. If it fails, the caller must fsync the segment.
+         * @throws IOException if an fsync of the segment has failed
+         */
+        public void append(SegmentWriter writer, long position, Payload frames, CompletableFuture<Void> durable)
+                throws IOException {
+            SegmentHeader header = writer.segment().header();
+            writer.file().deferFlush();
+            logs.put(log, new Latest(writer.file(), durable));
+            enqueue(new RedoRecord(log, header.firstIndex(), header.salt(), position, frames), durable);
+            if (commitScheduled.compareAndSet(false, true)) {
+                threads.commits().execute(() -> {
+                    commitScheduled.set(false);
+                    while (!queue.isEmpty()) {
+                        commitGroup();
+                    }
+                });
+            }
+        }
+
+        /** Fsyncs a segment with this many unflushed bytes, and notes whether other logs are doing the same. */
+        public void fsync(SegmentWriter writer, long bytes) throws IOException {
+            if (bytes > APPEND_BYTES_MAX) {
+                writer.fsync();
+                return;
+            }
+            policy.onFsyncStarted();
+            try {
+                writer.fsync();
+            } finally {
+                policy.onFsyncEnded();
+            }
+        }
+
+        /**
+         * Flushes the log's frames in its segments, and durably cancels its records. This must precede anything that can
+         * change those frames, because a replay would restore them. Blocks.
+         */
+        public void barrier() throws IOException {
+            Latest latest = logs.get(log);
+            if (latest == null) {
+                return;
+            }
+            try {
+                awaitCommit(latest.durable());
+                latest.segment().flushDeferred();
+                // Twice, because a corrupt last group looks like a torn one.
+                for (int i = 0; i < 2; i++) {
+                    CompletableFuture<Void> durable = new CompletableFuture<>();
+                    enqueue(RedoRecord.barrier(log), durable);
+                    awaitCommit(durable);
+                    durable.join();
+                }
+                logs.remove(log);
+            } catch (IOException | CompletionException e) {
+                checkpoint(); // It deletes the records instead.
+                if (logs.containsKey(log)) {
+                    throw new IOException("cannot checkpoint the redo log after " + e.getMessage(), e);
+                }
+            }
+        }
+    }
+
+    private void enqueue(RedoRecord record, CompletableFuture<Void> durable) {
+        queuedBytes.addAndGet(record.sizeBytes());
+        queue.add(new Pending(record, durable));
+    }
+
+    private void awaitCommit(CompletableFuture<Void> durable) {
+        while (!durable.isDone()) {
+            commitGroup();
+        }
+    }
+
+    private void commitGroup() {
+        List<Pending> group = new ArrayList<>();
+        writeLock.lock();
+        try {
+            int bytes = 0;
+            for (Pending next = queue.peek();
+                    next != null && bytes + next.record().sizeBytes() <= RedoFile.GROUP_BYTES_MAX;
+                    next = queue.peek()) {
+                bytes += next.record().sizeBytes();
+                group.add(queue.remove());
+            }
+            queuedBytes.addAndGet(-bytes);
+            if (!group.isEmpty()) {
+                write(group.stream().map(Pending::record).toList());
+            }
+            group.forEach(pending -> pending.durable().complete(null));
+        } catch (IOException | RuntimeException | OutOfMemoryError e) {
+            onFailure("write to", e);
+            closeCurrent();
+            group.forEach(pending -> pending.durable().completeExceptionally(e));
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    private void write(List<RedoRecord> records) throws IOException {
+        if (closed) {
+            throw new ClosedChannelException();
+        }
+        if (current == null) {
+            String name = RedoFile.nameOf(++lastFileNumber, salts.getAsLong());
+            current = new RedoFile(name, directory.create(name));
+            names.add(name);
+            directory.syncDirectory();
+        }
+        long startNanos = System.nanoTime();
+        long total = fileBytes.addAndGet(current.append(records));
+        fsyncNanos.accept(System.nanoTime() - startNanos);
+        policy.onGroup(records.size());
+        if (total >= bytesMax / 2 && checkpointScheduled.compareAndSet(false, true)) {
+            threads.checkpoints().execute(this::checkpoint);
+        }
+    }
+
+    /** Flushes the segments and deletes the existing files. Appends continue meanwhile, in a new file. */
+    synchronized void checkpoint() {
+        List<String> obsolete;
+        long obsoleteBytes;
+        Map<String, Latest> completed;
+        checkpointScheduled.set(true);
+        writeLock.lock();
+        try {
+            obsolete = sealFiles();
+            obsoleteBytes = fileBytes.get();
+            completed = new HashMap<>(logs);
+            completed.values().removeIf(latest -> !latest.durable().isDone());
+        } finally {
+            writeLock.unlock();
+        }
+        try {
+            flushSegments();
+            RedoFile.deleteInOrder(directory, obsolete);
+        } catch (IOException | RuntimeException e) {
+            onFailure("checkpoint", e);
+            return; // The timer retries.
+        }
+        completed.forEach(logs::remove);
+        writeLock.lock();
+        try {
+            names.removeAll(obsolete);
+        } finally {
+            writeLock.unlock();
+        }
+        fileBytes.addAndGet(-obsoleteBytes);
+        failing = false;
+        checkpointScheduled.set(false);
+    }
+
+    /** A failed fsync cannot be repeated, so the records of that segment are written to it again. */
+    private void flushSegments() throws IOException {
+        Set<String> failed = new TreeSet<>();
+        logs.forEach((log, latest) -> {
+            try {
+                latest.segment().flushDeferred();
+            } catch (IOException e) {
+                LOG.warn("Cannot fsync the replica {}; restoring it from the redo log: {}", log, e.getMessage());
+                failed.add(log);
+            }
+        });
+        if (!failed.isEmpty()) {
+            // The new file may have a barrier. No further one can follow, because it would wait for this checkpoint.
+            List<String> files = new ArrayList<>(sealFiles());
+            files.retainAll(directory.list()); // An earlier checkpoint may have failed after deleting some.
+            new RedoReplay(log -> failed.contains(log) ? replicas.find(log) : Optional.empty())
+                    .replay(directory, files);
+        }
+    }
+
+    /** Returns the names of the existing files, which get no more records. */
+    private List<String> sealFiles() {
+        writeLock.lock();
+        try {
+            closeCurrent();
+            return List.copyOf(names);
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    private void closeCurrent() {
+        RedoFile file = current;
+        current = null;
+        try {
+            if (file != null) {
+                file.close();
+            }
+        } catch (IOException e) {
+            onFailure("close", e);
+        }
+    }
+
+    private void onFailure(String action, Throwable cause) {
+        if (!failing) {
+            LOG.warn(
+                    "Cannot {} the redo log in {}; each partition uses its own fsyncs for now: {}",
+                    action,
+                    directory,
+                    cause.toString());
+        }
+        failing = true;
+    }
+
+    /** Returns the size of the files. */
+    public long sizeBytes() {
+        return fileBytes.get();
+    }
+
+    RedoPolicy policy() {
+        return policy;
+    }
+
+    /** Leaves the directory empty, unless the disk has failed. */
+    @Override
+    public void close() {
+        writeLock.lock();
+        try {
+            closed = true;
+        } finally {
+            writeLock.unlock();
+        }
+        threads.shutdown().run();
+        checkpoint();
+    }
+}

@@ -1,0 +1,159 @@
+package io.millrace.raft.log.redo;
+
+import io.millrace.raft.log.segment.SegmentHeader;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.storage.StorageFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The replay of a redo log into the segments after a crash. It can itself be interrupted and repeated. */
+public final class RedoReplay {
+    private static final Logger LOG = LoggerFactory.getLogger(RedoReplay.class);
+
+    /** Finds the directory of a log, unless it has been deleted. */
+    interface Logs {
+        Optional<Storage> find(String name) throws IOException;
+
+        static Logs in(Path replicas) {
+            return name -> Files.isDirectory(replicas.resolve(name))
+                    ? Optional.of(FileStorage.in(replicas.resolve(name)))
+                    : Optional.empty();
+        }
+    }
+
+    /** @param file null if the segment has been deleted or replaced */
+    private record Target(long salt, @Nullable StorageFile file) {}
+
+    private final Logs logs;
+
+    /** The number of each log's barriers that the replay has not passed yet. */
+    private final Map<String, Integer> barriersAhead = new HashMap<>();
+
+    /** The segment of each log's latest record. */
+    private final Map<String, Target> targets = new LinkedHashMap<>();
+
+    RedoReplay(Logs logs) {
+        this.logs = logs;
+    }
+
+    /**
+     * Replays and empties a redo log, if one exists. No log may be open.
+     *
+     * @param replicas the parent of the logs' directories
+     * @throws IOException if the redo log is corrupt, or the disk fails
+     */
+    public static void run(Path directory, Path replicas) throws IOException {
+        if (Files.isDirectory(directory)) {
+            run(FileStorage.in(directory), Logs.in(replicas));
+        }
+    }
+
+    /** Returns whether the segments may lack entries that this redo log has. */
+    public static boolean isPending(Storage directory) throws IOException {
+        return !RedoFile.names(directory).isEmpty();
+    }
+
+    static void run(Storage directory, Logs logs) throws IOException {
+        directory.syncDirectory(); // A power failure must not bring back a file that a killed process deleted.
+        List<String> names = RedoFile.names(directory);
+        if (!names.isEmpty()) {
+            LOG.info("Replaying the redo log in {} after an unclean shutdown", directory);
+            new RedoReplay(logs).replay(directory, names);
+            RedoFile.deleteInOrder(directory, names);
+        }
+    }
+
+    /** Writes the records of these files, which must include the newest one, and flushes their segments. */
+    void replay(Storage directory, List<String> names) throws IOException {
+        try {
+            read(
+                    directory,
+                    names,
+                    record -> barriersAhead.merge(record.log(), record.isBarrier() ? 1 : 0, Integer::sum));
+            read(directory, names, record -> naming(record.log(), () -> apply(record)));
+            for (String log : List.copyOf(targets.keySet())) {
+                naming(log, () -> finish(log));
+            }
+        } finally {
+            for (Target target : targets.values()) {
+                if (target.file() != null) {
+                    target.file().close();
+                }
+            }
+        }
+    }
+
+    private interface Step {
+        void run() throws IOException;
+    }
+
+    private static void naming(String log, Step step) throws IOException {
+        try {
+            step.run();
+        } catch (IOException e) {
+            throw new IOException("cannot restore the replica " + log + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static void read(Storage directory, List<String> names, RedoFile.Visitor visitor) throws IOException {
+        for (String name : names) {
+            try (RedoFile file = new RedoFile(name, directory.open(name))) {
+                file.read(visitor);
+            }
+        }
+    }
+
+    private void apply(RedoRecord record) throws IOException {
+        if (record.isBarrier()) {
+            barriersAhead.merge(record.log(), -1, Integer::sum);
+        } else if (barriersAhead.getOrDefault(record.log(), 0) == 0) {
+            Target target = targets.get(record.log());
+            if (target == null || target.salt() != record.salt()) {
+                finish(record.log());
+                target = new Target(record.salt(), openSegment(record));
+                targets.put(record.log(), target);
+            }
+            // Bytes that look right are written too. After a failed fsync, they may be only in the page cache.
+            if (target.file() != null) {
+                target.file().write(ByteBuffer.wrap(record.bytes().array()), record.position());
+            }
+        }
+    }
+
+    private void finish(String log) throws IOException {
+        Target target = targets.remove(log);
+        if (target != null && target.file() != null) {
+            try (StorageFile file = target.file()) {
+                file.flush();
+            }
+        }
+    }
+
+    private @Nullable StorageFile openSegment(RedoRecord record) throws IOException {
+        Storage storage = logs.find(record.log()).orElse(null);
+        if (storage == null) {
+            return null;
+        }
+        String name = SegmentHeader.fileName(record.firstIndex());
+        byte[] bytes = new byte[SegmentHeader.BYTES];
+        SegmentHeader header;
+        try (StorageFile file = storage.open(name)) {
+            header = SegmentHeader.decode(bytes, file.read(ByteBuffer.wrap(bytes), 0));
+        } catch (NoSuchFileException deleted) {
+            return null;
+        }
+        return header != null && header.salt() == record.salt() ? storage.open(name) : null;
+    }
+}

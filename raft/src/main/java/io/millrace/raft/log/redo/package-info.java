@@ -1,0 +1,20 @@
+/**
+ * The redo log, in which the small appends of a broker's logs share one fsync (decision 068).
+ *
+ * <p>A log writes its frames to its segment without an fsync, and {@link RedoLog} makes a copy of them durable. A
+ * checkpoint later fsyncs the segments and deletes the copies. After a crash, {@link RedoReplay} writes the remaining
+ * copies to the segments before any log opens. Log recovery then finds what an fsync would have left.
+ *
+ * <p>A file is named {@code NUMBER-SALT.redo} and consists of groups. Each is fsynced before the next one is written,
+ * and padded with zeros to a multiple of 4 KiB. All numbers are big-endian.
+ *
+ * <pre>
+ * group    int64 salt + file position, int32 CRC-32C of the rest, int32 length without padding, records
+ * record   int16 name length, name of the log, int64 first index and int64 salt of the segment,
+ *          int64 position in the segment, int32 length, bytes
+ * </pre>
+ */
+@NullMarked
+package io.millrace.raft.log.redo;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,30 @@
+package io.millrace.raft.log.storage;
+
+/**
+ * The free space level of a broker's disk. Replicas stop writing before the disk is full, because a write that fails
+ * with ENOSPC is a storage fault and forces the replica to be reopened.
+ */
+public enum DiskSpace {
+    /** No restrictions. */
+    NORMAL,
+
+    /**
+     * Leaders on this broker reject new records. Followers keep replicating, because their leaders' brokers may have
+     * enough space.
+     */
+    LOW,
+
+    /**
+     * Followers also stop appending records. They neither acknowledge nor block writes, so their groups continue with
+     * the other members. The remaining space is reserved for small writes: elections, the journal and cluster metadata.
+     */
+    EXHAUSTED;
+
+    public boolean leadersAcceptRecords() {
+        return this == NORMAL;
+    }
+
+    public boolean followersAcceptRecords() {
+        return this != EXHAUSTED;
+    }
+}

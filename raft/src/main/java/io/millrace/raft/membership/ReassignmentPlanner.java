@@ -1,0 +1,165 @@
+package io.millrace.raft.membership;
+
+import io.millrace.raft.membership.Membership.MemberType;
+import io.millrace.raft.model.NodeId;
+import java.util.Comparator;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/**
+ * Plans the steps from a group's current members to its target members, one change at a time (decision 018). For
+ * example, from 1, 2, 3 to 4, 5, 6 with leader 1:
+ *
+ * <pre>
+ * 1, 2, 3       4 is added as a learner, and promoted when it has caught up
+ * 1, 2, 3, 4    there is one surplus voter, so 2 is removed (an unavailable voter would go first)
+ * 1, 3, 4       this repeats until only the leader remains to be removed
+ * 1, 4, 5, 6    the leader transfers leadership to a target voter, which then removes it
+ * 4, 5, 6
+ * </pre>
+ *
+ * <p>The number of voters never drops below the smaller of the initial and the target count. It exceeds the target
+ * count by at most one, unless it started higher. No step is taken after which the available voters would not be a
+ * majority, because that change could not commit. The next step depends only on the arguments, so a new leader
+ * continues where the old one stopped.
+ *
+ * <p>A group with permanent learners (the metadata group) takes the same steps, with two differences. A surplus voter
+ * is demoted instead of removed. Promotions start only when all new voters have caught up, so that growing from one
+ * voter to three does not stall at two, where either failure would stop the group.
+ */
+public final class ReassignmentPlanner {
+    public sealed interface Step {}
+
+    public record Change(MembershipChange change) implements Step {}
+
+    /** Transfers leadership to any target voter that has caught up. */
+    public record TransferLeadership() implements Step {}
+
+    /** The leader's view of the other members. */
+    public interface Peers {
+        /** Returns whether the member has caught up with the log. */
+        boolean hasCaughtUp(NodeId node);
+
+        /** Returns whether the member has not responded recently. */
+        boolean isUnresponsive(NodeId node);
+    }
+
+    private final Membership current;
+    private final NodeId leader;
+    private final NavigableSet<NodeId> target;
+    private final boolean keepsLearners;
+    private final Peers peers;
+
+    private ReassignmentPlanner(
+            Membership current, NodeId leader, NavigableSet<NodeId> target, boolean keepsLearners, Peers peers) {
+        this.keepsLearners = keepsLearners;
+        this.current = current;
+        this.leader = leader;
+        this.target = target;
+        this.peers = peers;
+    }
+
+    /** Returns whether the reassignment is complete. */
+    public static boolean isDone(Membership current, NavigableSet<NodeId> target) {
+        return current.voters().equals(target) && current.learners().isEmpty();
+    }
+
+    /** Returns the next step, or empty if the reassignment is complete or must wait for a member. */
+    public static Optional<Step> next(
+            Membership current, NodeId leader, NavigableSet<NodeId> target, boolean keepsLearners, Peers peers) {
+        return new ReassignmentPlanner(current, leader, target, keepsLearners, peers).next();
+    }
+
+    private Optional<Step> next() {
+        return unwantedLearner()
+                .or(this::removal)
+                .or(this::promotion)
+                .or(this::addition)
+                .<Step>map(Change::new)
+                .or(this::leadershipTransfer);
+    }
+
+    private Optional<MembershipChange> unwantedLearner() {
+        return current.learners().stream()
+                .filter(node -> !target.contains(node) && !(keepsLearners && current.has(node, MemberType.LEARNER)))
+                .findFirst()
+                .map(this::retire);
+    }
+
+    private MembershipChange retire(NodeId node) {
+        return keepsLearners ? new MembershipChange.Demote(node) : new MembershipChange.Remove(node);
+    }
+
+    private Optional<MembershipChange> removal() {
+        if (!hasSurplusVoter()) {
+            return Optional.empty();
+        }
+        return surplusVoters()
+                .filter(node -> !node.equals(leader))
+                .min(Comparator.comparing(this::isAvailable).thenComparing(Comparator.naturalOrder()))
+                .map(this::retire)
+                .filter(this::keepsQuorumAvailable);
+    }
+
+    private boolean hasSurplusVoter() {
+        return exceedsTargetSize() || current.voters().containsAll(target);
+    }
+
+    private boolean exceedsTargetSize() {
+        return current.voters().size() > target.size();
+    }
+
+    private Stream<NodeId> surplusVoters() {
+        return current.voters().stream().filter(node -> !target.contains(node));
+    }
+
+    /**
+     * Returns the next promotion. Members that lost their disk ({@link MemberType#REJOINING}) are promoted separately.
+     */
+    private Optional<MembershipChange> promotion() {
+        boolean awaitsLearner = keepsLearners
+                && target.stream().anyMatch(node -> current.has(node, MemberType.LEARNER) && !peers.hasCaughtUp(node));
+        return exceedsTargetSize() || awaitsLearner
+                ? Optional.empty()
+                : target.stream()
+                        .filter(node -> current.has(node, MemberType.LEARNER) && peers.hasCaughtUp(node))
+                        .findFirst()
+                        .<MembershipChange>map(MembershipChange.Promote::new)
+                        .filter(this::keepsQuorumAvailable);
+    }
+
+    /**
+     * Returns the next learner to add. Only one learner catches up at a time, but an unresponsive one does not block
+     * others.
+     */
+    private Optional<MembershipChange> addition() {
+        boolean isBusy = current.learners().stream().anyMatch(node -> !peers.isUnresponsive(node));
+        return isBusy || exceedsTargetSize()
+                ? Optional.empty()
+                : target.stream()
+                        .filter(node -> !current.contains(node))
+                        .findFirst()
+                        .map(MembershipChange.AddLearner::new);
+    }
+
+    private Optional<Step> leadershipTransfer() {
+        boolean mustLeave = !target.contains(leader) && hasSurplusVoter();
+        boolean isLast = surplusVoters().allMatch(leader::equals);
+        boolean hasCandidate =
+                current.voters().stream().anyMatch(node -> target.contains(node) && peers.hasCaughtUp(node));
+        return mustLeave && isLast && hasCandidate ? Optional.of(new TransferLeadership()) : Optional.empty();
+    }
+
+    private boolean keepsQuorumAvailable(MembershipChange change) {
+        NavigableSet<NodeId> voters = change.applyTo(current).voters();
+        TreeSet<NodeId> available = new TreeSet<>(voters);
+        available.removeIf(node -> !isAvailable(node));
+        return Quorum.isMajority(voters, available);
+    }
+
+    private boolean isAvailable(NodeId node) {
+        return node.equals(leader) || peers.hasCaughtUp(node);
+    }
+}

@@ -1,0 +1,22 @@
+package io.millrace.raft.routing;
+
+/** The identity of one member of a Raft group. Implementations are immutable values. */
+public interface MemberId {
+    /** Returns the group's unique name, which is a valid file name. It names the log's directory and the journal. */
+    String group();
+
+    /** Returns the group's address in frames between brokers. */
+    GroupKey groupKey();
+
+    /** Returns the broker that hosts the member. A broker has at most one member of each group. */
+    int brokerId();
+
+    /** Returns the member's unique name, for logs and errors. */
+    String entityId();
+
+    /** Returns the id of the same group's member on another broker. */
+    MemberId on(int otherBrokerId);
+
+    /** Returns whether the group holds the cluster metadata. That group has its own threads, and is never throttled. */
+    boolean isMetadata();
+}

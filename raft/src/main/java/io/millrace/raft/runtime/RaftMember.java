@@ -1,0 +1,685 @@
+package io.millrace.raft.runtime;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.TimerScheduler;
+import akka.persistence.typed.javadsl.Effect;
+import akka.persistence.typed.javadsl.EffectFactories;
+import io.millrace.raft.core.RaftCore;
+import io.millrace.raft.log.LogCorruption;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.cache.CachedLog;
+import io.millrace.raft.membership.Configuration;
+import io.millrace.raft.membership.Membership;
+import io.millrace.raft.message.CommandResult;
+import io.millrace.raft.message.Input;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.message.Output;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.model.Role;
+import io.millrace.raft.model.TermHistory;
+import io.millrace.raft.snapshot.Snapshot;
+import io.millrace.raft.transport.FrameReceiver;
+import io.millrace.raft.transport.InboundFrame;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Random;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
+
+/**
+ * A running member of a Raft group. It executes the outputs of its {@link RaftCore} in the order that {@link Output}
+ * requires. Part of {@link RaftActor}, which creates it once the log is open.
+ */
+final class RaftMember {
+
+    private record FromConnection(InboundFrame frame) implements RaftCommand.Internal {}
+
+    private record SnapshotBuilt(@Nullable Snapshot snapshot, @Nullable Throwable failure)
+            implements RaftCommand.Internal {}
+
+    private enum Deadline implements RaftCommand.Internal {
+        REACHED
+    }
+
+    private final ActorContext<RaftCommand> actor;
+    private final TimerScheduler<RaftCommand> timers;
+    private final EffectFactories<PersistedHardState, PersistedHardState> effects;
+    private final RaftGroup group;
+    private final RaftContext context;
+    private final ActorRef<RaftEvent> owner;
+    private final ActorRef<LogWriter.Command> writer;
+    private final RaftCore core;
+    private final CachedLog log;
+    private final MessageFilter filter;
+    private final FrameReceiver receiver;
+    private final ElectionPermit electionPermit;
+    private final SnapshotSender snapshots;
+    private final LogSender sender;
+    private final IsrTracker isrTracker = new IsrTracker();
+
+    /** Null unless this member leads. */
+    private @Nullable InSyncSet inSyncSet;
+
+    /** Whether the current step may add a follower to that set. */
+    private boolean followerMayJoin;
+
+    /** Whether a leadership transfer is in progress, either requested or started by the member itself. */
+    private boolean transferring;
+
+    private RaftCommand.@Nullable TransferLeadership transfer;
+
+    /** Proposals queued during a leadership transfer. */
+    private final ArrayDeque<RaftCommand.Propose> queuedProposals = new ArrayDeque<>();
+
+    /** True from the start of building a snapshot until the log prefix has been deleted. */
+    private boolean truncatingPrefix;
+
+    private boolean reportsDroppedEntries;
+    /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
+    private long nextTruncationIndex;
+
+    /** The last membership reported to the owner. */
+    private Optional<Membership> reportedMembership = Optional.empty();
+
+    private boolean quarantined;
+    private boolean corrupted;
+    /** The last state reported to the metrics. */
+    private boolean quiesced;
+    /** The previous value of the recovering flag, used to log its change once. */
+    private boolean wasRecovering;
+    /** Whether the group is being moved away from this broker. */
+    private boolean isLeaving;
+
+    private long scheduledMillis = Long.MAX_VALUE;
+
+    /** @param state the state recovered from the journal */
+    RaftMember(
+            ActorContext<RaftCommand> actor,
+            TimerScheduler<RaftCommand> timers,
+            EffectFactories<PersistedHardState, PersistedHardState> effects,
+            RaftGroup group,
+            RaftContext context,
+            ActorRef<RaftEvent> owner,
+            ActorRef<LogWriter.Command> writer,
+            PersistedHardState state,
+            LogWriter.Opened found) {
+        this.actor = actor;
+        this.timers = timers;
+        this.effects = effects;
+        this.group = group;
+        this.context = context;
+        this.owner = owner;
+        this.writer = writer;
+        SegmentedLog opened = found.log();
+        this.log = new CachedLog(
+                opened,
+                group.offsets(),
+                context.caches(),
+                context.raft().inflightBytesMax(), // the local disk may lag as far as a follower may
+                actor.getSystem().dispatchers().lookup(RaftContext.logDispatcher(group.id())),
+                context.openLogs().readAheadCache(),
+                context.openLogs().slices(),
+                context.monotonicMillis());
+        this.wasRecovering = state.recovering();
+        this.core = new RaftCore(
+                group.self(),
+                found.start().map(Snapshot::configuration).orElse(Configuration.bootstrap(group.bootstrapMembership())),
+                context.raft(),
+                state.toHardState(),
+                new TermHistory(
+                        opened.start(),
+                        opened.termStarts(),
+                        opened.lastPosition().index()),
+                new Random(),
+                context.monotonicMillis().getAsLong());
+        ActorRef<RaftCommand> self = actor.getSelf();
+
+        this.filter = new MessageFilter(group, context, core);
+        this.receiver = new FrameReceiver() {
+            @Override
+            public void onFrame(InboundFrame frame) {
+                self.tell(new FromConnection(frame));
+            }
+
+            @Override
+            public void onReachabilityChanged(int brokerId, boolean reachable) {
+                self.tell(new RaftCommand.ReachabilityChanged(brokerId, reachable));
+            }
+        };
+        context.connections().register(group.id().groupKey(), receiver);
+        this.electionPermit = new ElectionPermit(
+                context.electionLimiter().newTicket(() -> self.tell(ElectionPermit.Granted.INSTANCE)),
+                !group.id().isMetadata(),
+                context.raft().electionTimeoutMillisMax());
+        this.snapshots = new SnapshotSender(
+                opened,
+                actor.getSystem().dispatchers().lookup(RaftContext.logDispatcher(group.id())),
+                () -> ThreadLocalRandom.current().nextLong());
+        this.sender = new LogSender(actor, timers, group, context, core, log, snapshots, this::send);
+        context.openLogs()
+                .register(group.id(), opened, problem -> self.tell(new RaftCommand.ReportCorruption(problem)));
+        owner.tell(new RaftEvent.Started(log, opened.lastPosition().index(), opened.nextOffset(), found.start()));
+        schedule(core.deadlineMillis());
+    }
+
+    /** Returns whether the log is quarantined. The member then no longer participates in the group. */
+    boolean isQuarantined() {
+        return quarantined;
+    }
+
+    /**
+     * Announces that this member is stopping. Its node stays reachable, so the others would otherwise keep waiting for
+     * it as their leader.
+     */
+    void resign() {
+        core.step(nowMillis(), new Input.Resign()).messages().forEach(this::send);
+    }
+
+    void stop() {
+        context.connections().unregister(group.id().groupKey(), receiver);
+        electionPermit.release();
+
+        reportQuiesced(false);
+        log.release();
+        snapshots.close();
+    }
+
+    /**
+     * Handles a command.
+     *
+     * @return the state to persist and the actions to run afterwards
+     */
+    Effect<PersistedHardState, PersistedHardState> on(RaftCommand command) {
+        if (command instanceof FromConnection fromConnection) {
+            return onFrame(fromConnection.frame());
+
+        } else if (command instanceof RaftCommand.Deliver deliver) {
+            return onPeerMessage(deliver.message());
+        } else if (command instanceof RaftActor.FromLog fromLog) {
+            return onLogEvent(fromLog.event());
+        } else if (command instanceof RaftCommand.Propose propose) {
+            return onPropose(propose);
+        } else if (command instanceof LogSender.Event event) {
+            return stepIf(sender.on(event));
+        } else if (command == RaftCommand.ReportDroppedEntries.INSTANCE) {
+            reportsDroppedEntries = true;
+            return none();
+        } else if (command instanceof RaftCommand.TruncatePrefix truncation) {
+            return step(new Input.TruncatePrefix(truncation.index()));
+        } else if (command instanceof SnapshotBuilt built) {
+            return onSnapshotBuilt(built);
+        } else if (command instanceof RaftCommand.ReportCorruption found) {
+            corrupted = true;
+            owner.tell(new RaftEvent.CorruptionDetected(found.problem()));
+            return step(new Input.LogCorrupted());
+        } else if (command instanceof Deadline) {
+            scheduledMillis = Long.MAX_VALUE;
+            if (core.isCampaignDue(nowMillis())) {
+                return stepIf(electionPermit.request(new Input.TimePassed(), nowMillis()));
+            }
+            refreshReachability();
+            Effect<PersistedHardState, PersistedHardState> effect = step(new Input.TimePassed());
+            reportInSync();
+            return effect;
+        } else if (command instanceof RaftCommand.SetMembers change) {
+            return step(new Input.TargetMembers(change.voters(), change.learners()));
+        } else if (command instanceof RaftCommand.SetTarget target) {
+            isLeaving = !target.voters().isEmpty() && !target.voters().contains(core.self());
+            return step(new Input.TargetVoters(target.voters()));
+        } else if (command instanceof RaftCommand.TransferLeadership request) {
+            return stepWithResponse(new Input.TransferLeadership(request.target()), response -> {
+                if (response instanceof CommandResult.TransferRejected refused) {
+                    request.replyTo().tell(new TransferOutcome.Rejected(refused.reason()));
+                } else {
+                    transfer = request;
+                }
+            });
+        } else if (command instanceof RaftCommand.YieldLeadership) {
+            return step(new Input.YieldLeadership());
+        } else if (command instanceof RaftCommand.Campaign) {
+            return stepIf(electionPermit.request(new Input.Campaign(), nowMillis()));
+        } else if (command instanceof ElectionPermit.Granted) {
+            return stepIf(electionPermit.onGranted(nowMillis()));
+        } else if (command instanceof RaftCommand.ReadIndex read) {
+            return step(new Input.ReadIndex(read.readId()));
+        } else if (command instanceof RaftCommand.ReachabilityChanged changed) {
+            return onReachabilityChanged(new NodeId(changed.brokerId()), changed.reachable());
+        } else if (command instanceof RaftCommand.GetStatus get) {
+            get.replyTo().tell(core.status());
+            return none();
+        }
+        return effects.unhandled();
+    }
+
+    /** Handles a notification from the failure detector. */
+    private Effect<PersistedHardState, PersistedHardState> onReachabilityChanged(NodeId node, boolean reachable) {
+        Effect<PersistedHardState, PersistedHardState> effect =
+                step(reachable ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
+        reportInSync();
+        return effect;
+    }
+
+    /** Covers the brokers that were already unreachable when this member started. */
+    private void refreshReachability() {
+        for (NodeId member : core.membership().members().keySet()) {
+            boolean isReachable = member.equals(core.self()) || context.peers().isReachable(member.value());
+            if (isReachable == core.isUnreachable(member)) {
+                Input change = isReachable ? new Input.PeerReachable(member) : new Input.PeerUnreachable(member);
+                performSideEffects(core.step(nowMillis(), change)); // does not change term or vote
+            }
+        }
+    }
+
+    private void reportInSync() {
+        isrTracker.check(core, nowMillis()).ifPresent(owner::tell);
+        updateInSyncSet();
+    }
+
+    private void updateInSyncSet() {
+        followerMayJoin = false;
+        if (inSyncSet != null && core.isLeaderIn(core.term())) {
+            List<InSyncSet.Voter> voters = new ArrayList<>();
+            core.forEachVoter((node, matchIndex) -> voters.add(new InSyncSet.Voter(
+                    node.value(), matchIndex, context.peers().bootId(node.value()))));
+            inSyncSet
+                    .update(voters, core.commitIndex(), core.isQuiesced(), nowMillis())
+                    .ifPresent(brokers -> owner.tell(new RaftEvent.InSyncSetChanged(brokers)));
+        }
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> onFrame(InboundFrame frame) {
+        frame.release();
+        return filter.decode(frame).map(this::onMessage).orElseGet(this::none);
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> onPeerMessage(Message message) {
+        return filter.isValid(message) ? onMessage(message) : none();
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> onMessage(Message message) {
+        // Ignore granted pre-votes while waiting for an election permit. Other groups go first, and this member retries
+        // later.
+        boolean isLate =
+                message instanceof Message.PreVoteResponse response && response.granted() && electionPermit.isWaiting();
+        if (isLate || isTransferToFullDisk(message)) {
+            return none();
+        }
+        if (inSyncSet != null && message instanceof Message.AppendAccepted && message.term() == core.term()) {
+            followerMayJoin = inSyncSet.onAccepted(message.from().value());
+        }
+        Message accepted = dropEntriesIfDiskFull(message);
+        return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
+    }
+
+    /**
+     * Returns whether this is a leadership transfer to ignore because the disk is too full to accept records. The
+     * leader picks another target next time.
+     */
+    private boolean isTransferToFullDisk(Message message) {
+        return message instanceof Message.TimeoutNow
+                && !group.id().isMetadata()
+                && !context.disk().space().leadersAcceptRecords();
+    }
+
+    /**
+     * Strips the entries from an append request when the disk is full, leaving a heartbeat with the leader's commit
+     * index. If this member also lacks the previous entry, the request is rewritten to follow the log start. The
+     * entries count as lost in transit. The leader's in-flight window therefore stays full, so it neither considers
+     * this member down nor keeps resending. A chunk of a compacted log is stripped too.
+     */
+    private Message dropEntriesIfDiskFull(Message message) {
+        boolean fits = group.id().isMetadata() || context.disk().space().followersAcceptRecords();
+        if (!fits
+                && message instanceof Message.InstallSnapshot install
+                && install.offset() < install.snapshot().compactedLog().sizeBytes()) {
+            return new Message.InstallSnapshot(
+                    install.from(), install.to(), install.term(), install.snapshot(), install.offset(), Payload.EMPTY);
+        }
+        boolean reports = reportsDroppedEntries;
+        reportsDroppedEntries &= !(message instanceof Message.AppendRequest);
+        return !fits && message instanceof Message.AppendRequest request
+                ? new Message.AppendRequest(
+                        request.from(),
+                        request.to(),
+                        request.term(),
+                        reports || core.hasInLog(request.previous()) ? request.previous() : log.start(),
+                        List.of(),
+                        request.commitIndex())
+                : message;
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> onLogEvent(LogWriter.Event event) {
+        if (event instanceof LogWriter.Durable durable) {
+            // an older epoch may refer to entries that have since been truncated
+            if (durable.epoch() == core.logEpoch()) {
+                boolean wasBehind = log.isBehind();
+                log.onFlushed(durable.position().index());
+                if (wasBehind && !log.isBehind()) {
+                    owner.tell(new RaftEvent.CaughtUp());
+                }
+            }
+            return step(new Input.Durable(durable.epoch(), durable.position()));
+        } else if (event instanceof LogWriter.ChunkStored stored) {
+            return step(new Input.ChunkStored(
+                    stored.received().bytes(), stored.received().endOffset()));
+        } else if (event instanceof LogWriter.PrefixTruncated truncated) {
+            var effect = step(new Input.PrefixTruncated(truncated.start()));
+            onPrefixTruncationDone();
+            return effect;
+        }
+        return effects.unhandled();
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> onPropose(RaftCommand.Propose propose) {
+        if (core.isTransferring()) {
+            queuedProposals.add(propose);
+        } else {
+            propose(propose);
+        }
+        return none();
+    }
+
+    /** Appends or rejects a proposal. Does not change term or vote. */
+    private void propose(RaftCommand.Propose propose) {
+        if (!core.mayPropose(propose.term())) {
+            owner.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
+            return;
+        }
+        Output out =
+                core.step(nowMillis(), new Input.Propose(propose.term(), propose.type(), List.of(propose.payload())));
+        owner.tell(new RaftEvent.ProposalAppended(
+                propose.proposalId(), out.append().get(out.append().size() - 1).index()));
+        performSideEffects(out);
+    }
+
+    /**
+     * Truncates the log prefix. The snapshot is built concurrently with writes; only the final step runs on the writer.
+     */
+    private void truncatePrefix(long index) {
+        if (log.isInActiveSegment(index)) {
+            // lets the next truncation delete this segment even if nothing more is appended
+            writer.tell(LogWriter.Roll.INSTANCE);
+        }
+        // The owner repeats its request periodically, so a truncation that is delayed for a follower happens later.
+        long allowed = context.disk().space().leadersAcceptRecords()
+                ? snapshots.truncationLimit(index, core.replicatedIndex(nowMillis()))
+                : index;
+        LogPosition position = log.prefixTruncationPoint(allowed);
+        if (position.index() <= log.start().index()) {
+            return;
+        } else if (truncatingPrefix) {
+            nextTruncationIndex = Math.max(nextTruncationIndex, index);
+            return;
+        }
+        truncatingPrefix = true;
+        actor.pipeToSelf(
+                log.buildSnapshot(
+                        position,
+                        Configuration.bootstrap(group.bootstrapMembership()),
+                        group.stateMachines().get(),
+                        actor.getSystem()
+                                .dispatchers()
+                                .lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER))),
+                SnapshotBuilt::new);
+    }
+
+    private void onPrefixTruncationDone() {
+        truncatingPrefix = false;
+        long next = nextTruncationIndex;
+        nextTruncationIndex = 0;
+        if (next > 0) {
+            truncatePrefix(next);
+        }
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> onSnapshotBuilt(SnapshotBuilt built) {
+        Snapshot snapshot = built.snapshot();
+        if (snapshot != null) {
+            writer.tell(new LogWriter.TruncatePrefix(snapshot));
+        } else {
+            onPrefixTruncationDone();
+            actor.getLog().warn("{} cannot truncate its log prefix", group.id(), built.failure());
+            LogCorruption.find(built.failure())
+                    .ifPresent(problem -> actor.getSelf().tell(new RaftCommand.ReportCorruption(problem)));
+        }
+        return none();
+    }
+
+    // Executing outputs
+
+    private Effect<PersistedHardState, PersistedHardState> none() {
+        return effects.none();
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> stepIf(Optional<Input> input) {
+        return input.map(this::step).orElseGet(this::none);
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> step(Input input) {
+        return perform(core.step(nowMillis(), input));
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> stepWithResponse(
+            Input input, Consumer<CommandResult> onResponse) {
+        Output out = core.step(nowMillis(), input);
+        out.result().ifPresent(onResponse);
+        return perform(out);
+    }
+
+    /**
+     * Finishes a transfer. Queued proposals are appended or rejected in arrival order, so that no gap opens between
+     * them.
+     */
+    private void endTransfer() {
+        RaftCommand.TransferLeadership request = transfer;
+        if (request != null) {
+            transfer = null;
+            boolean leads = core.isLeaderIn(core.term());
+            request.replyTo().tell(leads ? new TransferOutcome.TimedOut() : new TransferOutcome.Transferred());
+        }
+        proposeQueued();
+    }
+
+    private void proposeQueued() {
+        while (!queuedProposals.isEmpty()) {
+            propose(queuedProposals.removeFirst());
+        }
+    }
+
+    /** Executes an output in the order that {@link Output} requires. */
+    private Effect<PersistedHardState, PersistedHardState> perform(Output out) {
+        if (out.hardState().isPresent()) {
+            PersistedHardState next = PersistedHardState.of(out.hardState().get());
+            return effects.persist(next).thenRun(persisted -> {
+                logRecoveryCompleted(next.recovering());
+                performSideEffects(out);
+            });
+        }
+        performSideEffects(out);
+        return none();
+    }
+
+    private void logRecoveryCompleted(boolean recovering) {
+        if (wasRecovering && !recovering) {
+            boolean votes = core.membership().isVoter(core.self());
+            actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
+        }
+        wasRecovering = recovering;
+    }
+
+    private void performSideEffects(Output first) {
+        if (!core.isLeaderIn(core.term())) {
+            // reject them before the role change is reported: a definite failure is better than an unknown outcome
+            proposeQueued();
+        }
+        ArrayDeque<Output> pendingOutputs = new ArrayDeque<>();
+        pendingOutputs.add(first);
+        while (!pendingOutputs.isEmpty()) {
+            Output out = pendingOutputs.removeFirst();
+            updateCachedLog(out);
+            notifyOwner(out);
+            out.messages().forEach(this::send);
+            for (Output.Replicate request : out.replicate()) {
+                sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
+            }
+            out.sendSnapshot().forEach(sender::send);
+            writeLog(out);
+            out.storeChunk().ifPresent(chunk -> writer.tell(new LogWriter.StoreChunk(chunk)));
+            out.truncatePrefixTo().ifPresent(index -> truncatePrefix(index));
+        }
+        schedule(core.deadlineMillis());
+        electionPermit.releaseIfDone(core.isElecting(), nowMillis());
+        schedule(electionPermit.expiryMillis());
+        sender.releaseCaughtUp();
+        if (core.mustDiscardLog() && !quarantined) {
+            quarantineLog();
+            return;
+        }
+
+        reportQuiesced(core.isQuiesced() && !corrupted);
+        boolean wasTransferring = transferring;
+        transferring = core.isTransferring();
+        if (transferring && !wasTransferring && transfer == null) {
+            if (isLeaving) {
+                actor.getLog()
+                        .info(
+                                "{} is transferring leadership because it is being reassigned to other brokers",
+                                group.id());
+            } else {
+                actor.getLog()
+                        .warn(
+                                "{} is transferring leadership because its disk is lagging or unfit for a leader",
+                                group.id());
+            }
+        } else if (!transferring && wasTransferring) {
+            endTransfer();
+        }
+    }
+
+    /**
+     * Quarantines the log. The group has already removed this member's vote and will replicate everything to it after
+     * the restart.
+     */
+    private void quarantineLog() {
+        actor.getLog()
+                .warn("{} is quarantining its corrupted log and will be rebuilt from the other replicas", group.id());
+        quarantined = true;
+        context.openLogs().unregister(group.id());
+        writer.tell(LogWriter.Quarantine.INSTANCE);
+    }
+
+    private void reportQuiesced(boolean now) {
+        if (quiesced != now) {
+            quiesced = now;
+            if (now) {
+                log.closeIdleFiles();
+            }
+            context.metrics().quiesced(group.id(), now);
+        }
+    }
+
+    private void reportMembership() {
+        Membership present = core.membership();
+        if (core.isMembershipCommitted() && !reportedMembership.equals(Optional.of(present))) {
+            reportedMembership = Optional.of(present);
+            owner.tell(new RaftEvent.MembershipCommitted(present));
+        }
+    }
+
+    private void send(Message message) {
+        context.peers().sendRaftMessage(group.id().on(message.to().value()), message);
+    }
+
+    private void updateCachedLog(Output out) {
+        out.install().ifPresent(snapshot -> {
+            actor.getLog()
+                    .info(
+                            "{} is installing a snapshot at index {}",
+                            group.id(),
+                            snapshot.position().index());
+            log.onSnapshotInstalled(snapshot);
+            // Notify the owner before the files change. Otherwise a read that fails because of the reset would look
+            // like a fault.
+            owner.tell(new RaftEvent.SnapshotInstalled(snapshot));
+            writer.tell(new LogWriter.Reset(core.logEpoch(), snapshot));
+        });
+        if (out.truncateFrom().isEmpty() && out.append().isEmpty()) {
+            return;
+        }
+        out.truncateFrom().ifPresent(index -> {
+            log.onTruncated(index);
+            owner.tell(new RaftEvent.Truncated(index));
+        });
+        log.onAppended(out.append());
+        owner.tell(new RaftEvent.Appended(out.append()));
+    }
+
+    /** Writes to the local log. This comes after sending, because the path through the followers' disks is longer. */
+    private void writeLog(Output out) {
+        if (out.truncateFrom().isPresent() || !out.append().isEmpty()) {
+            writer.tell(new LogWriter.Write(core.logEpoch(), out.truncateFrom(), out.append()));
+        }
+    }
+
+    private void notifyOwner(Output out) {
+        out.roleChange().ifPresent(change -> {
+            OptionalInt leader =
+                    change.leader().map(NodeId::value).map(OptionalInt::of).orElse(OptionalInt.empty());
+            // Log at INFO only once a leader is known. When a broker dies, each of its groups goes through several
+            // intermediate states.
+            actor.getLog()
+                    .atLevel(leader.isPresent() ? Level.INFO : Level.DEBUG)
+                    .addKeyValue("term", change.term())
+                    .log(
+                            "{} is {} in term {}, {}",
+                            group.id(),
+                            change.role(),
+                            change.term(),
+                            leader.isPresent() ? "led by broker " + leader.getAsInt() : "no leader known");
+            if (change.role() == Role.LEADER) {
+                context.metrics().elected();
+            } else if (change.role() == Role.CANDIDATE) {
+                context.metrics().campaigned();
+            }
+            owner.tell(new RaftEvent.RoleChanged(change.role(), change.term(), leader, change.lastIndex()));
+            inSyncSet = change.role() == Role.LEADER ? new InSyncSet(core.self().value(), change.lastIndex()) : null;
+            if (change.role() == Role.LEADER) {
+                isrTracker.reset();
+                reportInSync();
+            }
+        });
+        if (followerMayJoin) {
+            updateInSyncSet(); // before the commit event, with which a new leader announces itself
+        }
+        // must precede the commit event, because the leader uses it to decide whether a reassignment is complete
+        reportMembership();
+        out.committed().ifPresent(index -> owner.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries())));
+        out.reads().forEach(read -> owner.tell(new RaftEvent.ReadIndexResult(read.readId(), read.outcome())));
+    }
+
+    /**
+     * Schedules the single timer. It is reset only for an earlier deadline, because most deadlines are extended before
+     * they expire.
+     */
+    private void schedule(long deadlineMillis) {
+        if (deadlineMillis < scheduledMillis) {
+            scheduledMillis = deadlineMillis;
+            long delay = Math.max(0, deadlineMillis - nowMillis());
+            timers.startSingleTimer(Deadline.REACHED, Duration.ofMillis(delay));
+        }
+    }
+
+    private long nowMillis() {
+        return context.monotonicMillis().getAsLong();
+    }
+}

@@ -1,0 +1,94 @@
+package io.millrace.raft.transport;
+
+import io.millrace.raft.model.Payload;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * The response to any bytes on a peer connection. Nothing else travels in that direction of the connection, so a
+ * heartbeat never waits behind data.
+ *
+ * @param state what the sender announces about itself; opaque to the transport
+ * @param direct the brokers to which the sender has a working link
+ * @param offers the sender's routes to the brokers to which the receiver has no working link
+ */
+record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers) {
+    static final int BYTES_MAX = 1 << 20;
+
+    /**
+     * An offer to relay frames to a broker.
+     *
+     * @param relays the number of brokers between the sender and that broker
+     * @param epoch the {@link PeerRoute#epoch} of the sender's route
+     * @param silenceMillis the time since that broker was last heard on this route
+     */
+    record Offer(PeerId peer, Payload state, int relays, long epoch, int silenceMillis) {
+        Offer {
+            if (relays < 0 || silenceMillis < 0) {
+                throw new IllegalArgumentException("Negative number in a heartbeat");
+            }
+        }
+    }
+
+    /** Returns the frame with its length prefix. */
+    ByteBuffer toFrame() {
+        int offerBytes = offers.stream()
+                .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
+                .sum();
+        ByteBuffer frame = ByteBuffer.allocate(24 + state.sizeBytes() + Integer.BYTES * direct.size() + offerBytes);
+        LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
+        frame.putInt(direct.size());
+        direct.forEach(frame::putInt);
+        frame.putInt(offers.size());
+        for (Offer offer : offers) {
+            offer.peer.write(frame);
+            LengthPrefixed.putPayload(frame, offer.state);
+            frame.putInt(offer.relays).putLong(offer.epoch).putInt(offer.silenceMillis);
+        }
+        return frame.putInt(0, frame.position() - Integer.BYTES).flip();
+    }
+
+    /**
+     * Parses a frame without its length prefix.
+     *
+     * @throws IllegalArgumentException if the frame is not a valid heartbeat
+     */
+    static Heartbeat parse(ByteBuffer frame) {
+        try {
+            long bootId = frame.getLong();
+            Payload state = readState(frame);
+            Set<Integer> direct = new TreeSet<>();
+            for (int left = readCount(frame); left > 0; left--) {
+                direct.add(frame.getInt());
+            }
+            List<Offer> offers = new ArrayList<>();
+            for (int left = readCount(frame); left > 0; left--) {
+                offers.add(new Offer(
+                        PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
+            }
+            return new Heartbeat(bootId, state, direct, offers);
+        } catch (BufferUnderflowException e) {
+            throw new IllegalArgumentException("Truncated heartbeat", e);
+        }
+    }
+
+    private static Payload readState(ByteBuffer frame) {
+        Payload state = LengthPrefixed.getPayload(frame);
+        if (state.sizeBytes() > PeerLiveness.STATE_BYTES_MAX) {
+            throw new IllegalArgumentException("A heartbeat has a state of " + state.sizeBytes() + " bytes");
+        }
+        return state;
+    }
+
+    private static int readCount(ByteBuffer frame) {
+        int count = frame.getInt();
+        if (count < 0 || count > PeerLiveness.PEERS_MAX) {
+            throw new IllegalArgumentException("A heartbeat lists " + count + " brokers");
+        }
+        return count;
+    }
+}

@@ -1,0 +1,456 @@
+package io.millrace.raft.transport;
+
+import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.RateLimitedLog;
+import io.millrace.common.net.ReceiveMemoryPool;
+import io.millrace.common.pacing.Backoff;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.routing.GroupKey;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelConfig;
+import io.netty.channel.ChannelException;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLEngine;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The connections between this broker and all other brokers, and the event loops that serve them. They do not depend on
+ * Akka. Frames follow the routes of {@link PeerLiveness}, and sending never blocks. Thread-safe.
+ */
+public final class PeerConnections implements PeerTransport, Closeable {
+    private static final Logger LOG = LoggerFactory.getLogger(PeerConnections.class);
+
+    /** A broker is forgotten if it has been neither alive nor added again for this long. */
+    private static final long FORGET_AFTER_MILLIS = 600_000;
+
+    private static final int TICKS_PER_TIMEOUT = 20;
+    private static final int TICKS_PER_PING = 2;
+
+    /** How long a silent connection stays open after the timeout. A new one avoids TCP's long retransmission delays. */
+    private static final long RECONNECT_AFTER_MILLIS = 3_000;
+
+    private static final int OUTBOUND_HANDSHAKES_MAX = 1_024;
+
+    /**
+     * Configuration of the peer connections.
+     *
+     * @param listen the address to listen on; port 0 picks a free port
+     * @param outboundHost the local host for outbound connections; empty to let the operating system choose
+     * @param timeout the silence after which a broker is no longer alive
+     * @param clusterId returns an empty string until the id is known; no connections are made until then
+     * @param tls empty for plaintext connections without authentication
+     */
+    public record Settings(
+            InetSocketAddress listen,
+            Optional<String> outboundHost,
+            PeerId self,
+            Duration timeout,
+            Supplier<String> clusterId,
+            Limits limits,
+            Optional<PeerTls> tls) {
+        Duration tick() {
+            return timeout.dividedBy(TICKS_PER_TIMEOUT);
+        }
+    }
+
+    /**
+     * Limits on memory and connections.
+     *
+     * @param frameBytesMax the largest frame accepted
+     * @param queueBytesMax the limit for each lane of a {@link SendQueue}; further frames are dropped
+     * @param receiveBytesMax the limit for partly received frames, and separately for frames that wait for a member
+     * @param receiveTimeout the time to complete a handshake or a partly received frame
+     * @param handshakesMax the limit for inbound connections that have not completed the handshake
+     */
+    public record Limits(
+            int frameBytesMax, long queueBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax) {
+        int handshakesPerAddressMax() {
+            return Math.max(1, handshakesMax / 2);
+        }
+    }
+
+    /** A broker to connect to. The fields that are not volatile are confined to the outbound loop. */
+    private static final class Peer {
+        final InetSocketAddress address;
+        volatile @Nullable OutboundConnection connection;
+        volatile long knownMillis;
+        long nextAttemptMillis;
+        boolean resolving;
+
+        Peer(InetSocketAddress address) {
+            this.address = address;
+        }
+
+        void disconnect() {
+            OutboundConnection open = connection;
+            if (open != null) {
+                open.close();
+            }
+        }
+    }
+
+    private final Settings settings;
+
+    private final EventLoopGroup loops;
+    private final EventLoop inboundLoop;
+    private final EventLoop outboundLoop;
+    private final ExecutorService inboundHandshakes;
+    /** Separate from the inbound ones, so that a flood of connections does not delay this broker's own. */
+    private final ExecutorService outboundHandshakes;
+
+    private final Map<Integer, Peer> peers = new ConcurrentHashMap<>();
+    private final LongAdder framesSent = new LongAdder();
+    private final LongAdder framesDropped = new LongAdder();
+    private final PeerRejections rejections = new PeerRejections();
+    private final ReceiveMemoryPool receiveMemory;
+    private final ReceiverRegistry receivers;
+    private final PeerListener listener;
+    private final PeerMonitor monitor;
+    private final int port;
+
+    /** Runs at most one lookup for each peer, so a name that resolves slowly delays no other peer. */
+    private final ExecutorService resolver =
+            Executors.newCachedThreadPool(new DefaultThreadFactory("replication-dns", true));
+
+    private long ticks;
+
+    /**
+     * Binds the listener and starts the event loops.
+     *
+     * @throws IOException if the address cannot be bound
+     */
+    public static PeerConnections open(Settings settings) throws IOException {
+        return new PeerConnections(settings);
+    }
+
+    private PeerConnections(Settings settings) throws IOException {
+        this.settings = settings;
+
+        // With few cores, a second thread adds context switches but no parallelism.
+        this.loops = EventLoops.create("replication", Runtime.getRuntime().availableProcessors() > 2 ? 2 : 1);
+        this.inboundLoop = loops.next();
+        this.outboundLoop = loops.next();
+        this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
+                "replication-tls-in", settings.limits().handshakesMax());
+        this.outboundHandshakes = PeerTlsHandler.newHandshakeExecutor("replication-tls-out", OUTBOUND_HANDSHAKES_MAX);
+        this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
+        this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
+        this.monitor = new PeerMonitor(settings, outboundLoop, receivers);
+        this.listener =
+                new PeerListener(settings, new Inbound(), receiveMemory, monitor, rejections, inboundHandshakes);
+        monitor.subscribe(routes -> EventLoops.submit(inboundLoop, listener::pushHeartbeats));
+        ChannelFuture bound = new ServerBootstrap()
+                .group(inboundLoop)
+                .channel(NioServerSocketChannel.class)
+                .handler(new AcceptErrorHandler(Backoff.UNAVAILABLE.delayMillis()))
+                .childHandler(listener)
+                .bind(settings.listen())
+                .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            EventLoops.shutDown(loops);
+            throw bound.cause() instanceof IOException cause ? cause : new IOException(bound.cause());
+        }
+        this.port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
+        var unused = outboundLoop.scheduleWithFixedDelay(
+                this::checkConnections, 0, settings.tick().toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    /** Returns the port that peers connect to. */
+    public int port() {
+        return port;
+    }
+
+    public PeerId self() {
+        return settings.self();
+    }
+
+    /** Returns the routes to all other live brokers, by broker id. */
+    public Map<Integer, PeerRoute> routes() {
+        return monitor.routes();
+    }
+
+    /** Calls the subscriber with the current routes and after each change. It runs on an event loop and must not block. */
+    public void subscribe(Consumer<Map<Integer, PeerRoute>> subscriber) {
+        monitor.subscribe(subscriber);
+    }
+
+    /** Sets the {@link PeerRoute#state} that the other brokers see for this one. It may have up to 512 bytes. */
+    public void announce(Payload state) {
+        monitor.setState(state);
+        EventLoops.submit(inboundLoop, listener::pushHeartbeats);
+    }
+
+    /**
+     * Connects to a broker in the background, and reconnects whenever necessary. That broker connects back, and both learn
+     * of the other's peers.
+     *
+     * @return false if the broker id is alive at another address, which keeps a duplicate out of all Raft groups, or if
+     *     there are too many peers
+     */
+    public synchronized boolean addPeer(PeerId id) {
+        PeerRoute live = routes().get(id.brokerId());
+        Peer known = peers.get(id.brokerId());
+        if (id.brokerId() == self().brokerId()
+                || (live != null && !live.peer().address().equals(id.address()))
+                || (known == null && peers.size() >= PeerLiveness.PEERS_MAX)) {
+            return false;
+        }
+        Peer peer = known != null && known.address.equals(id.address()) ? known : new Peer(id.address());
+        peer.knownMillis = monitor.nowMillis();
+        peers.put(id.brokerId(), peer);
+        if (known != null && !known.equals(peer)) {
+            known.disconnect();
+        }
+        return true;
+    }
+
+    /** Returns the number of brokers to which this one has a working link. */
+    public int count() {
+        return (int) routes().values().stream().filter(PeerRoute::isDirect).count();
+    }
+
+    /** Returns the number of frames queued for sending since startup, including relayed ones. */
+    public long framesSent() {
+        return framesSent.sum();
+    }
+
+    /** Returns the number of frames dropped since startup because a send or receive queue was full. */
+    public long framesDropped() {
+        return framesDropped.sum();
+    }
+
+    /** Returns the memory of frames that are partly received or wait for a local member, in bytes. */
+    public long receiveBufferBytes() {
+        return receiveMemory.bytes() + receivers.queuedBytes();
+    }
+
+    @Override
+    public PeerRejections rejections() {
+        return rejections;
+    }
+
+    @Override
+    public void register(GroupKey group, FrameReceiver member) {
+        receivers.register(group, member);
+    }
+
+    @Override
+    public void unregister(GroupKey group, FrameReceiver member) {
+        receivers.unregister(group, member);
+    }
+
+    /**
+     * Sends a message. Delivery is not guaranteed. A group's frames arrive in order within one {@link PeerRoute#epoch}.
+     *
+     * @param message heap buffers, which are read later and must not be modified
+     * @return false if the message was dropped, because the broker is not alive or the queue is full
+     */
+    public boolean send(int brokerId, GroupKey group, List<ByteBuffer> message) {
+        return send(routes().get(brokerId), new FrameHeader(self().brokerId(), brokerId, 0, group), message);
+    }
+
+    boolean send(@Nullable PeerRoute route, FrameHeader header, List<ByteBuffer> message) {
+        OutboundConnection connection = connectionOf(route);
+        if (connection == null) {
+            return false;
+        }
+        // Relayed frames must not displace this broker's own, so they get only half of a lane.
+        long bytesMax = settings.limits().queueBytesMax() / (header.relays() > 0 ? 2 : 1);
+        if (connection.queuedBytes(header.group()) > bytesMax) {
+            framesDropped.increment();
+            return false;
+        }
+        connection.send(header.group(), header.prependTo(message));
+        framesSent.increment();
+        return true;
+    }
+
+    /** Returns the bytes that wait in a group's lane on the route to a broker. */
+    long queuedBytes(int brokerId, GroupKey group) {
+        OutboundConnection connection = connectionOf(routes().get(brokerId));
+        return connection == null ? 0 : connection.queuedBytes(group);
+    }
+
+    private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route) {
+        Peer next = route == null ? null : peers.get(route.via());
+        OutboundConnection connection = next == null ? null : next.connection;
+        return connection != null && connection.isEstablished() ? connection : null;
+    }
+
+    @Override
+    public void close() {
+        EventLoops.shutDown(loops);
+        inboundHandshakes.shutdownNow();
+        outboundHandshakes.shutdownNow();
+        resolver.shutdownNow();
+    }
+
+    // Inbound loop
+
+    private final class Inbound implements PeerListener.Owner {
+        @Override
+        public boolean admit(PeerId peer) {
+            boolean admitted = addPeer(peer);
+            if (admitted) {
+                EventLoops.submit(outboundLoop, () -> connectBack(peer));
+            }
+            return admitted;
+        }
+
+        @Override
+        public void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message) {
+            if (header.to() == self().brokerId()) {
+                deliver(connection, header, message);
+            } else if (header.relays() < PeerLiveness.RELAYS_MAX) {
+                FrameHeader relayed = new FrameHeader(header.from(), header.to(), header.relays() + 1, header.group());
+                send(routes().get(header.to()), relayed, List.of(message));
+            }
+        }
+
+        private void deliver(InboundConnection connection, FrameHeader header, ByteBuffer message) {
+            ReceiverRegistry.Registration member = receivers.find(header.group());
+            if (member != null && member.tryAcquire(message.capacity())) {
+                member.receiver.onFrame(new InboundConnection.QueuedFrame(header, message, member, connection));
+            } else if (member != null) {
+                framesDropped.increment();
+            }
+        }
+    }
+
+    // Outbound loop
+
+    private void connectBack(PeerId id) {
+        Peer peer = peers.get(id.brokerId());
+        if (peer != null) {
+            OutboundConnection connection = peer.connection;
+            if (connection != null && connection.leadsToOtherRunThan(id)) {
+                connection.close();
+            }
+            peer.nextAttemptMillis = 0;
+            checkConnection(id.brokerId(), peer);
+        }
+    }
+
+    private void checkConnections() {
+        try {
+            ticks++;
+            routes().values().forEach(route -> addPeer(route.peer()));
+            peers.forEach(this::checkConnection);
+            monitor.onTick(peers.keySet());
+        } catch (RuntimeException e) { // An exception would cancel the periodic task.
+            LOG.warn("Cannot check the peer connections", e);
+        }
+    }
+
+    private void checkConnection(int brokerId, Peer peer) {
+        long now = monitor.nowMillis();
+        OutboundConnection connection = peer.connection;
+        if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
+            peer.disconnect();
+            EventLoops.submit(inboundLoop, () -> listener.disconnect(brokerId));
+        } else if (connection == null || !connection.isOpen()) {
+            peer.connection = null; // releases the queued frames
+            resolveAndConnect(brokerId, peer, now);
+        } else if (now - connection.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS) {
+            connection.close();
+        } else if (ticks % TICKS_PER_PING == 0) {
+            connection.ping();
+        }
+    }
+
+    /** Resolves the address on every attempt, because it may have changed. */
+    private void resolveAndConnect(int brokerId, Peer peer, long now) {
+        String clusterId = settings.clusterId().get();
+        if (now >= peer.nextAttemptMillis && !peer.resolving && !clusterId.isEmpty()) {
+            peer.nextAttemptMillis = now + Backoff.UNAVAILABLE.delayMillis();
+            peer.resolving = true;
+            resolver.execute(() -> {
+                var address = new InetSocketAddress(peer.address.getHostString(), peer.address.getPort());
+                EventLoops.submit(
+                        outboundLoop, () -> connect(peer, address, new Handshake(clusterId, self(), brokerId)));
+            });
+        }
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private void connect(Peer peer, InetSocketAddress address, Handshake handshake) {
+        peer.resolving = false;
+        if (peers.get(handshake.to()) != peer) { // replaced during address resolution
+            return;
+        }
+        Channel channel;
+        try {
+            channel = new NioSocketChannel();
+        } catch (ChannelException e) {
+            LOG.debug("Cannot open a socket for {}", address, e);
+            return;
+        }
+        EventLoops.configure(channel);
+        settings.tls().ifPresent(tls -> {
+            SSLEngine engine = tls.newClientEngine(peer.address.getHostString(), peer.address.getPort());
+            channel.pipeline().addLast(new PeerTlsHandler(tls, engine, channel, outboundHandshakes));
+        });
+        OutboundConnection connection = new OutboundConnection(channel, handshake, rejections, monitor);
+        channel.pipeline()
+                .addLast(
+                        new LengthFieldBasedFrameDecoder(Heartbeat.BYTES_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
+                        connection);
+        InetSocketAddress local = settings.outboundHost()
+                .map(host -> new InetSocketAddress(host, 0))
+                .orElse(null);
+        outboundLoop.register(channel).addListener(registered -> channel.connect(address, local)
+                .addListener(connected -> {
+                    if (!connected.isSuccess()) {
+                        LOG.debug("Cannot connect to {}", address, connected.cause());
+                        connection.close();
+                    }
+                }));
+        peer.connection = connection;
+        if (peers.get(handshake.to()) != peer) { // removed by another thread, which may have missed this connection
+            connection.close();
+        }
+    }
+
+    /** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */
+    private static final class AcceptErrorHandler extends ChannelInboundHandlerAdapter {
+        private final RateLimitedLog log = new RateLimitedLog(LOG);
+        private final long pauseMillis;
+
+        AcceptErrorHandler(long pauseMillis) {
+            this.pauseMillis = pauseMillis;
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            log.warn("Cannot accept a peer connection: {}", cause.getMessage());
+            ChannelConfig config = ctx.channel().config().setAutoRead(false);
+            var unused = ctx.executor().schedule(() -> config.setAutoRead(true), pauseMillis, TimeUnit.MILLISECONDS);
+        }
+    }
+}

@@ -1,0 +1,170 @@
+package io.millrace.raft.transport;
+
+import io.millrace.common.net.BoundedFrameDecoder;
+import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.ReceiveMemoryPool;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelInitializer;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The accepting side of the replication port.
+ *
+ * <p>Each broker has at most one connection. All other connections have not sent a handshake yet. Their
+ * number is limited in total and per address, and at a limit the oldest one is closed. A broker sends its handshake
+ * immediately, so a flood of silent connections does not lock it out.
+ *
+ * <p>With TLS, the broker id in a connection's certificate must be the one that its handshake names.
+ *
+ * <p>All connections must use the same event loop, to which this class is confined.
+ */
+@ChannelHandler.Sharable
+final class PeerListener extends ChannelInitializer<Channel> implements InboundConnection.Listener {
+    /** The owner of the peers and their routes. */
+    interface Owner {
+        /** Returns whether a broker of this cluster may connect. */
+        boolean admit(PeerId peer);
+
+        void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message);
+    }
+
+    private record Pending(InetAddress address, Future<?> deadline) {}
+
+    private final PeerConnections.Settings settings;
+    private final PeerConnections.Limits limits;
+    private final Owner owner;
+    private final ReceiveMemoryPool memory;
+    private final PeerMonitor monitor;
+    private final PeerRejections rejections;
+    private final Executor tlsHandshakes;
+
+    private final Map<Integer, InboundConnection> byPeer = new HashMap<>();
+    /** The connections without a handshake, oldest first. */
+    private final Map<InboundConnection, Pending> pending = new LinkedHashMap<>();
+
+    PeerListener(
+            PeerConnections.Settings settings,
+            Owner owner,
+            ReceiveMemoryPool memory,
+            PeerMonitor monitor,
+            PeerRejections rejections,
+            Executor tlsHandshakes) {
+        this.settings = settings;
+        this.limits = settings.limits();
+        this.owner = owner;
+        this.memory = memory;
+        this.monitor = monitor;
+        this.rejections = rejections;
+        this.tlsHandshakes = tlsHandshakes;
+    }
+
+    @Override
+    protected void initChannel(Channel channel) {
+        EventLoops.configure(channel);
+        InetAddress address = channel.remoteAddress() instanceof InetSocketAddress remote
+                ? remote.getAddress()
+                : InetAddress.getLoopbackAddress();
+        closeOldestIfAtLimit(address);
+        InboundConnection connection = new InboundConnection(channel, monitor, settings.tick(), rejections, this);
+        long timeoutMillis = limits.receiveTimeout().toMillis();
+        Future<?> deadline = channel.eventLoop()
+                .schedule(
+                        () -> connection.reject(
+                                "No handshake after " + timeoutMillis + " ms (millrace.cluster.receive-timeout)"),
+                        timeoutMillis,
+                        TimeUnit.MILLISECONDS);
+        pending.put(connection, new Pending(address, deadline));
+        BoundedFrameDecoder decoder = new BoundedFrameDecoder(
+                memory,
+                limits.receiveTimeout(),
+                () -> connection.peer() == null ? InboundConnection.HANDSHAKE_BYTES_MAX : limits.frameBytesMax(),
+                BoundedFrameDecoder.OversizePolicy.CLOSE);
+        settings.tls().ifPresent(tls -> channel.pipeline()
+                .addLast(new PeerTlsHandler(tls, tls.newServerEngine(), channel, tlsHandshakes)));
+        channel.pipeline().addLast(connection.newActivityHandler(), decoder, connection);
+    }
+
+    private void closeOldestIfAtLimit(InetAddress address) {
+        List<InboundConnection> sameAddress = pending.entrySet().stream()
+                .filter(entry -> entry.getValue().address().equals(address))
+                .map(Map.Entry::getKey)
+                .toList();
+        if (sameAddress.size() >= limits.handshakesPerAddressMax()) {
+            evict(sameAddress.get(0), limits.handshakesPerAddressMax());
+        } else if (pending.size() >= limits.handshakesMax()) {
+            evict(pending.keySet().iterator().next(), limits.handshakesMax());
+        }
+    }
+
+    private void evict(InboundConnection connection, int limit) {
+        rejections.onConnectionLimit(connection.remote(), limit);
+        removePending(connection);
+        connection.close();
+    }
+
+    private void removePending(InboundConnection connection) {
+        Pending removed = pending.remove(connection);
+        if (removed != null) {
+            removed.deadline().cancel(false);
+        }
+    }
+
+    @Override
+    public boolean onHandshake(InboundConnection connection, Handshake handshake) {
+        String clusterId = settings.clusterId().get();
+        int self = settings.self().brokerId();
+        int brokerId = handshake.from().brokerId();
+        if (handshake.to() != self
+                || brokerId == self
+                || clusterId.isEmpty()
+                || !handshake.clusterId().equals(clusterId)) {
+            return false;
+        }
+        if (settings.tls().isPresent()) {
+            connection.requireCertificateOf(brokerId);
+        }
+        if (!owner.admit(handshake.from())) {
+            return false;
+        }
+        removePending(connection);
+        disconnect(brokerId); // A crashed host sends no FIN, so its old connection may still be open.
+        byPeer.put(brokerId, connection);
+        return true;
+    }
+
+    @Override
+    public void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message) {
+        owner.onFrame(connection, header, message);
+    }
+
+    @Override
+    public void onClosed(InboundConnection connection) {
+        removePending(connection);
+        PeerId peer = connection.peer();
+        if (peer != null && byPeer.remove(peer.brokerId(), connection)) {
+            monitor.onInboundClosed(peer.brokerId());
+        }
+    }
+
+    void disconnect(int brokerId) {
+        InboundConnection connection = byPeer.remove(brokerId);
+        if (connection != null) {
+            connection.close();
+            monitor.onInboundClosed(brokerId);
+        }
+    }
+
+    void pushHeartbeats() {
+        List.copyOf(byPeer.values()).forEach(InboundConnection::pushHeartbeat);
+    }
+}

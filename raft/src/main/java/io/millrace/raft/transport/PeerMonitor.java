@@ -1,0 +1,124 @@
+package io.millrace.raft.transport;
+
+import io.millrace.common.net.EventLoops;
+import io.millrace.common.net.RunningClock;
+import io.millrace.raft.model.Payload;
+import io.netty.channel.EventLoop;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The owner of {@link PeerLiveness}, which publishes its routes. Thread-safe. All changes are published on one event
+ * loop, so subscribers see them in order.
+ */
+final class PeerMonitor {
+    private static final Logger LOG = LoggerFactory.getLogger(PeerMonitor.class);
+
+    private final PeerLiveness liveness;
+    private final RunningClock clock;
+    private final EventLoop loop;
+    private final ReceiverRegistry receivers;
+    private final List<Consumer<Map<Integer, PeerRoute>>> subscribers = new ArrayList<>();
+    private final AtomicBoolean updateScheduled = new AtomicBoolean();
+    private volatile Map<Integer, PeerRoute> routes = Map.of();
+    private volatile Payload state = Payload.EMPTY;
+
+    PeerMonitor(PeerConnections.Settings settings, EventLoop loop, ReceiverRegistry receivers) {
+        this.liveness = new PeerLiveness(settings.self(), settings.timeout().toMillis());
+        this.clock = new RunningClock(System::nanoTime, settings.tick().multipliedBy(2));
+        this.loop = loop;
+        this.receivers = receivers;
+    }
+
+    Map<Integer, PeerRoute> routes() {
+        return routes;
+    }
+
+    void subscribe(Consumer<Map<Integer, PeerRoute>> subscriber) {
+        EventLoops.submit(loop, () -> {
+            subscribers.add(subscriber);
+            subscriber.accept(routes);
+        });
+    }
+
+    void setState(Payload announced) {
+        state = announced;
+    }
+
+    synchronized long nowMillis() {
+        return clock.millis();
+    }
+
+    /** Records the arrival of bytes on an inbound connection, and returns the response. */
+    synchronized Heartbeat onInbound(PeerId peer) {
+        liveness.onInbound(peer, clock.millis());
+        scheduleUpdate();
+        return heartbeatFor(peer.brokerId());
+    }
+
+    synchronized Heartbeat heartbeatFor(int brokerId) {
+        return liveness.heartbeatFor(brokerId, state, clock.millis());
+    }
+
+    synchronized void onHeartbeat(int brokerId, Heartbeat heartbeat) {
+        liveness.onHeartbeat(brokerId, heartbeat, clock.millis());
+        scheduleUpdate();
+    }
+
+    synchronized void onInboundClosed(int brokerId) {
+        liveness.onInboundClosed(brokerId, clock.millis());
+        scheduleUpdate();
+    }
+
+    synchronized void onOutboundClosed(int brokerId) {
+        liveness.onOutboundClosed(brokerId, clock.millis());
+        scheduleUpdate();
+    }
+
+    /** Applies the timeouts, and forgets all but the known brokers. */
+    synchronized void onTick(Set<Integer> known) {
+        liveness.retain(known);
+        scheduleUpdate();
+    }
+
+    private void scheduleUpdate() {
+        if (updateScheduled.compareAndSet(false, true)) {
+            EventLoops.submit(loop, this::update);
+        }
+    }
+
+    private void update() {
+        updateScheduled.set(false);
+        Map<Integer, PeerRoute> before = routes;
+        Map<Integer, PeerRoute> after;
+        synchronized (this) {
+            after = liveness.update(clock.millis());
+        }
+        if (after.equals(before) || loop.isShuttingDown()) {
+            return;
+        }
+        routes = after;
+        subscribers.forEach(subscriber -> subscriber.accept(after));
+        before.forEach((brokerId, old) -> {
+            PeerRoute route = after.get(brokerId);
+            if (route == null || !route.peer().equals(old.peer())) {
+                LOG.info("Broker {} is unreachable", brokerId);
+                receivers.notifyReachability(brokerId, false);
+            }
+        });
+        after.forEach((brokerId, route) -> {
+            PeerRoute old = before.get(brokerId);
+            if (old == null || old.epoch() != route.epoch()) {
+                LOG.info(
+                        "Broker {} is reachable{}", brokerId, route.isDirect() ? "" : " through broker " + route.via());
+                receivers.notifyReachability(brokerId, true);
+            }
+        });
+    }
+}

@@ -1,0 +1,103 @@
+package io.millrace.raft.transport;
+
+import io.millrace.raft.routing.GroupKey;
+import io.netty.buffer.ByteBuf;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The frames that wait for one outbound connection. Any thread may add frames, and the event loop drains them.
+ *
+ * <p>Each kind of traffic has a lane with its own limit, and the lanes take turns. A backlog of records therefore
+ * neither delays nor displaces the metadata group and forwarded requests.
+ */
+final class SendQueue {
+    /** A lane's turn ends with the first frame that ends after this many bytes. */
+    private static final int TURN_BYTES = 128 * 1024;
+
+    private static final class Lane {
+        /** The parts of each frame, starting with its length. */
+        final Queue<ByteBuffer[]> frames = new ConcurrentLinkedQueue<>();
+
+        final AtomicLong bytes = new AtomicLong();
+    }
+
+    private final Lane metadata = new Lane();
+    private final Lane actors = new Lane();
+    private final Lane data = new Lane();
+    private final List<Lane> lanes = List.of(metadata, actors, data);
+
+    /** Incremented after a frame is queued, so the lanes always hold at least this many bytes. */
+    private final AtomicLong totalBytes = new AtomicLong();
+
+    // Confined to the event loop
+    private int turn;
+    private long turnBytes;
+    private int nextPart;
+
+    long bytes() {
+        return totalBytes.get();
+    }
+
+    /** Returns the bytes in the lane of this group. */
+    long bytes(GroupKey group) {
+        return laneOf(group).bytes.get();
+    }
+
+    private Lane laneOf(GroupKey group) {
+        if (group.id() > 0) {
+            return data;
+        }
+        return group.id() == 0 ? metadata : actors;
+    }
+
+    /** @param message heap buffers that are read later */
+    void add(GroupKey group, List<ByteBuffer> message) {
+        ByteBuffer[] parts = new ByteBuffer[1 + message.size()];
+        int bytes = 0;
+        for (int i = 0; i < message.size(); i++) {
+            parts[i + 1] = message.get(i);
+            bytes += message.get(i).remaining();
+        }
+        parts[0] = ByteBuffer.allocate(Integer.BYTES).putInt(0, bytes);
+        Lane lane = laneOf(group);
+        lane.frames.add(parts);
+        lane.bytes.addAndGet(Integer.BYTES + (long) bytes);
+        totalBytes.addAndGet(Integer.BYTES + (long) bytes);
+    }
+
+    /** Fills a buffer that has space for at most {@link #bytes()}. */
+    void drainTo(ByteBuf buffer) {
+        totalBytes.addAndGet(-buffer.writableBytes());
+        while (buffer.isWritable()) {
+            Lane lane = lanes.get(turn);
+            if (lane.frames.isEmpty() || (copyFrame(lane, buffer) && turnBytes >= TURN_BYTES)) {
+                turn = (turn + 1) % lanes.size();
+                turnBytes = 0;
+            }
+        }
+    }
+
+    /** Continues to copy the lane's first frame, and returns whether it is complete. */
+    private boolean copyFrame(Lane lane, ByteBuf buffer) {
+        ByteBuffer[] parts = lane.frames.element();
+        for (; nextPart < parts.length; nextPart++) {
+            ByteBuffer part = parts[nextPart];
+            int bytes = Math.min(part.remaining(), buffer.writableBytes());
+            buffer.writeBytes(part.array(), part.arrayOffset() + part.position(), bytes);
+            part.position(part.position() + bytes);
+            if (part.hasRemaining()) {
+                return false;
+            }
+        }
+        long frameBytes = Integer.BYTES + (long) parts[0].getInt(0);
+        lane.frames.remove();
+        lane.bytes.addAndGet(-frameBytes);
+        turnBytes += frameBytes;
+        nextPart = 0;
+        return true;
+    }
+}

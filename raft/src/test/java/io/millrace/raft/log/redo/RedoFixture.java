@@ -1,0 +1,42 @@
+package io.millrace.raft.log.redo;
+
+import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.storage.Storage;
+import java.util.ArrayDeque;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Random;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Function;
+
+/** A redo log on simulated storage. It always shares fsyncs, and its background work runs only on request. */
+public final class RedoFixture {
+    public final SimulatedStorage storage;
+    public final RedoLog log;
+    public final BlockingQueue<Runnable> commits = new LinkedBlockingQueue<>();
+    final Queue<Runnable> checkpoints = new ArrayDeque<>();
+
+    public RedoFixture(SimulatedStorage storage, Function<String, Storage> replicas, long bytesMax, Random random) {
+        this.storage = storage;
+        this.log = new RedoLog(
+                storage,
+                name -> Optional.of(replicas.apply(name)),
+                bytesMax,
+                new RedoLog.Threads(commits::add, checkpoints::add, () -> {}),
+                random::nextLong,
+                nanos -> {});
+        log.policy().onGroup(2);
+    }
+
+    public void commit() {
+        while (!commits.isEmpty()) {
+            commits.remove().run();
+        }
+        log.policy().onGroup(2);
+    }
+
+    public RedoLog.Handle handle(String name) {
+        return log.handle(name, () -> true);
+    }
+}

@@ -1,0 +1,168 @@
+package io.millrace.raft.log.redo;
+
+import static io.millrace.raft.log.LogFixtures.entriesAfter;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.log.segment.SegmentHeader;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.model.Entry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class RedoLogTest {
+    private final SimulatedStorage storage = new SimulatedStorage();
+    private final RedoFixture redo = new RedoFixture(new SimulatedStorage(), name -> storage, 4 * 4096, new Random(1));
+    private final List<Entry> entries = new ArrayList<>();
+
+    private SegmentedLog open(Storage directory, String name) throws IOException {
+        return SegmentedLog.openShared(directory, LogSettings.DEFAULT, OffsetReader.recordBatches(), redo.handle(name));
+    }
+
+    private void append(SegmentedLog log) throws IOException {
+        List<Entry> next = entriesAfter(entries, 1, 1, 100);
+        var append = log.appendShared(next).orElseThrow();
+        assertThat(append.durable()).isNotDone();
+        redo.commit();
+        assertThat(append.durable()).isCompleted();
+        log.onDurable(append);
+        entries.addAll(next);
+    }
+
+    private List<Entry> replay() throws IOException {
+        RedoReplay.run(redo.storage, name -> Optional.of(storage));
+        return SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.recordBatches())
+                .read(1, 100, 1 << 20);
+    }
+
+    @Test
+    void appendsOfManyLogsShareOneFsync() throws IOException {
+        for (int i = 0; i < 100; i++) {
+            SimulatedStorage directory = new SimulatedStorage();
+            SegmentedLog log = open(directory, "log-" + i);
+            int before = directory.flushes();
+            assertThat(log.appendShared(entriesAfter(entries, 1, 1, 1_000))).isPresent();
+            assertThat(directory.flushes()).isEqualTo(before);
+        }
+        redo.commit();
+        assertThat(redo.storage.flushes()).isOne();
+    }
+
+    @Test
+    void fullRedoLogRefusesAppendsUntilItsCheckpoint() throws IOException {
+        SegmentedLog log = open(storage, "a");
+        for (int i = 0; i < 4; i++) {
+            append(log);
+        }
+        assertThat(log.appendShared(entriesAfter(entries, 1, 1, 100))).isEmpty();
+
+        redo.checkpoints.remove().run();
+
+        assertThat(redo.storage.list()).isEmpty();
+        append(log);
+    }
+
+    @Test
+    void largeAppendsAndFullDisksDoNotUseIt() {
+        assertThat(redo.handle("a").accepts(RedoLog.APPEND_BYTES_MAX)).isTrue();
+        assertThat(redo.handle("a").accepts(RedoLog.APPEND_BYTES_MAX + 1)).isFalse();
+        assertThat(redo.log.handle("a", () -> false).accepts(1)).isFalse();
+    }
+
+    @Test
+    void segmentWhoseCheckpointFailedIsRestored() throws IOException {
+        SegmentedLog log = open(storage, "a");
+        append(log);
+        storage.failFlushAfter(0);
+
+        redo.log.checkpoint();
+
+        assertThatThrownBy(() -> append(log)).hasMessageContaining("an earlier fsync has failed");
+        assertThat(redo.storage.list()).isEmpty();
+        storage.crash(new Random(1));
+        assertThat(replay()).isEqualTo(entries);
+    }
+
+    @Test
+    void truncationWorksWhileTheRedoLogCannotBeWritten() throws IOException {
+        SegmentedLog log = open(storage, "a");
+        append(log);
+        append(log);
+        redo.storage.limitTo(0);
+
+        log.truncateFrom(2);
+
+        assertThat(replay()).isEqualTo(entries.subList(0, 1));
+    }
+
+    @Test
+    void corruptionBeforeTheLastGroupIsReported() throws IOException {
+        SegmentedLog log = open(storage, "a");
+        append(log);
+        append(log);
+        for (int position = 0; position < 200; position++) {
+            SimulatedStorage damaged = redo.storage.copy();
+            damaged.flipBit(damaged.list().get(0), position, position % 8);
+            assertThatThrownBy(() -> RedoReplay.run(damaged, name -> Optional.of(storage)))
+                    .hasMessageContaining("is corrupt at byte 0");
+        }
+    }
+
+    @Test
+    void sharingStartsWithConcurrentFsyncsAndEndsWhenNothingIsShared() {
+        RedoPolicy policy = new RedoPolicy();
+        policy.onFsyncStarted();
+        policy.onFsyncEnded();
+        for (int i = 0; i < RedoPolicy.CONCURRENT_FSYNCS_MIN; i++) {
+            assertThat(policy.isSharing()).isFalse();
+            policy.onFsyncStarted();
+        }
+        for (int i = 0; i < RedoPolicy.SINGLE_RECORD_GROUPS_MAX; i++) {
+            assertThat(policy.isSharing()).isTrue();
+            policy.onGroup(1);
+        }
+        assertThat(policy.isSharing()).isFalse();
+    }
+
+    @Test
+    void startRestoresARealSegmentAndCloseLeavesNoFile(@TempDir Path root) throws IOException {
+        Path segment = root.resolve("a").resolve(SegmentHeader.fileName(1));
+        entries.addAll(entriesAfter(entries, 5, 1, 1_000));
+        byte[] beforeAppend;
+        try (RedoLog real = RedoLog.start(root.resolve("redo"), root, 1 << 20, nanos -> {});
+                SegmentedLog log = SegmentedLog.openShared(
+                        FileStorage.in(root.resolve("a")),
+                        LogSettings.DEFAULT,
+                        OffsetReader.recordBatches(),
+                        real.handle("a", () -> true))) {
+            beforeAppend = Files.readAllBytes(segment);
+            real.policy().onGroup(2);
+            log.appendShared(entries).orElseThrow().durable().join();
+            String name = RedoFile.names(FileStorage.in(root.resolve("redo"))).get(0);
+            Files.copy(
+                    root.resolve("redo").resolve(name),
+                    Files.createDirectory(root.resolve("crashed")).resolve(name));
+        }
+        assertThat(root.resolve("redo")).isEmptyDirectory();
+        Files.write(segment, beforeAppend);
+
+        RedoLog.start(root.resolve("crashed"), root, 0, nanos -> {}).close();
+
+        try (SegmentedLog log = SegmentedLog.open(
+                FileStorage.in(root.resolve("a")), LogSettings.DEFAULT, OffsetReader.recordBatches())) {
+            assertThat(log.read(1, 5, 1 << 20)).isEqualTo(entries);
+        }
+    }
+}

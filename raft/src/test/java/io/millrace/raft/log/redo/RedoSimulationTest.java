@@ -1,0 +1,266 @@
+package io.millrace.raft.log.redo;
+
+import static io.millrace.raft.log.LogFixtures.entriesAfter;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.raft.log.LogCorruptedException;
+import io.millrace.raft.log.LogFixtures;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.model.Entry;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Runs logs that share a redo log under disk faults, kills and power failures. No durable entry may be lost, and no
+ * truncated entry may return. A failure names its seed.
+ */
+class RedoSimulationTest {
+    private static final int SEEDS = Integer.getInteger("millrace.redo.seeds", 150);
+    private static final LogSettings SETTINGS = new LogSettings(8_000, 500, 1_024);
+
+    enum Bug {
+        NONE,
+        NO_REPLAY,
+        DURABLE_BEFORE_COMMIT,
+        TRUNCATION_WITHOUT_BARRIER
+    }
+
+    @Test
+    void durableEntriesSurviveAndTruncatedOnesStayAway() {
+        runSeeds(Bug.NONE);
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void findsPlantedBug(Bug bug) {
+        assertThatThrownBy(() -> runSeeds(bug)).isInstanceOf(AssertionError.class);
+    }
+
+    private static void runSeeds(Bug bug) {
+        for (int seed = 0; seed < SEEDS; seed++) {
+            assertThatCode(new Simulation(seed, bug)::run).as("seed %s", seed).doesNotThrowAnyException();
+        }
+    }
+
+    private static final class Simulation {
+        final Random random;
+        final Bug bug;
+        final List<Replica> replicas = List.of(new Replica("0"), new Replica("1"), new Replica("2"));
+        final SimulatedStorage redoStorage = new SimulatedStorage();
+        RedoFixture redo;
+
+        Simulation(int seed, Bug bug) {
+            this.random = new Random(seed);
+            this.bug = bug;
+            this.redo = new RedoFixture(redoStorage, this::storageOf, 100_000, random);
+        }
+
+        void run() throws IOException {
+            for (int life = 0; life < 6; life++) {
+                for (Replica replica : replicas) {
+                    replica.open();
+                }
+                for (int steps = random.nextInt(120); steps > 0; steps--) {
+                    step();
+                }
+                restart();
+            }
+        }
+
+        void step() throws IOException {
+            int choice = random.nextInt(100);
+            if (choice < 25) {
+                redo.commit();
+            } else if (choice < 27) {
+                redo.log.checkpoint();
+            } else if (choice < 30) {
+                injectFault();
+            } else {
+                replicas.get(random.nextInt(replicas.size())).step();
+            }
+        }
+
+        List<SimulatedStorage> disks() {
+            return Stream.concat(Stream.of(redoStorage), replicas.stream().map(replica -> replica.storage))
+                    .toList();
+        }
+
+        Storage storageOf(String name) {
+            return replicas.get(Integer.parseInt(name)).storage;
+        }
+
+        void injectFault() {
+            SimulatedStorage disk = disks().get(random.nextInt(replicas.size() + 1));
+            switch (random.nextInt(3)) {
+                case 0 -> disk.failFlushAfter(random.nextInt(2));
+                case 1 -> disk.failWriteAfter(random.nextInt(3));
+                default -> disk.haltAfter(random.nextInt(8));
+            }
+        }
+
+        void restart() throws IOException {
+            while (true) {
+                boolean losesPower = random.nextInt(3) > 0;
+                disks().forEach(losesPower ? disk -> disk.crash(random) : SimulatedStorage::kill);
+                boolean hasFault = random.nextBoolean();
+                if (hasFault) {
+                    injectFault();
+                }
+                try {
+                    RedoReplay.run(
+                            redoStorage, name -> Optional.of(storageOf(name)).filter(any -> bug != Bug.NO_REPLAY));
+                    break;
+                } catch (IOException e) {
+                    if (!hasFault) {
+                        throw e;
+                    }
+                }
+            }
+            disks().forEach(SimulatedStorage::clearFaults);
+            redo = new RedoFixture(redoStorage, this::storageOf, 100_000, random);
+        }
+
+        /** A log and its model: it must hold a prefix of the entries, with at least the durable ones. */
+        private final class Replica {
+            final String name;
+            final SimulatedStorage storage = new SimulatedStorage();
+            final List<Entry> entries = new ArrayList<>();
+            long durableIndex;
+            long term = 1;
+
+            @Nullable SegmentedLog log;
+
+            SegmentedLog.@Nullable SharedAppend pending;
+
+            Replica(String name) {
+                this.name = name;
+            }
+
+            void open() throws IOException {
+                open(name);
+            }
+
+            SegmentedLog open(String redoName) throws IOException {
+                SegmentedLog opened = storage.openLog(
+                        SETTINGS, OffsetReader.recordBatches(), random::nextLong, redo.handle(redoName));
+                int last = (int) opened.lastPosition().index();
+                assertThat(last).isBetween((int) durableIndex, entries.size());
+                assertThat(opened.read(opened.firstIndex(), last, Integer.MAX_VALUE))
+                        .isEqualTo(entries.subList((int) opened.start().index(), last));
+                keep(last);
+                log = opened;
+                pending = null;
+                return opened;
+            }
+
+            void keep(int count) {
+                entries.subList(count, entries.size()).clear();
+                durableIndex = count;
+                term++;
+            }
+
+            void step() throws LogCorruptedException {
+                try {
+                    if (log == null) {
+                        open();
+                    } else {
+                        change(log);
+                    }
+                } catch (LogCorruptedException e) {
+                    throw e;
+                } catch (IOException e) {
+                    close();
+                }
+            }
+
+            void change(SegmentedLog open) throws IOException {
+                int choice = random.nextInt(100);
+                if (choice < 8) {
+                    truncate(open);
+                } else if (choice < 11) {
+                    close();
+                } else if (choice < 13) {
+                    open.roll();
+                } else if (choice < 15
+                        && entries.size() > open.start().index()) { // Raft installs only newer snapshots.
+                    open.reset(LogFixtures.snapshotOf(entries));
+                    keep(entries.size());
+                } else if (choice < 17) {
+                    durableIndex = 0;
+                    open.delete();
+                    log = null;
+                    keep(0);
+                } else if (choice < 22) {
+                    open.writeFlushMarker();
+                } else if (choice < 25) {
+                    open.append(newEntries());
+                } else if (pending == null) {
+                    List<Entry> next = newEntries();
+                    pending = open.appendShared(next).orElse(null);
+                    if (pending == null) {
+                        open.append(next);
+                        durableIndex = open.flush().index();
+                    }
+                } else if (pending.durable().isDone() || bug == Bug.DURABLE_BEFORE_COMMIT) {
+                    complete(open, pending);
+                }
+            }
+
+            void complete(SegmentedLog open, SegmentedLog.SharedAppend append) throws IOException {
+                pending = null;
+                if (append.durable().isCompletedExceptionally()) {
+                    durableIndex = open.flush().index();
+                    return;
+                }
+                open.onDurable(append);
+                if (append.last().term() == term) {
+                    durableIndex = Math.max(durableIndex, append.last().index());
+                }
+            }
+
+            /** Equal sizes are the worst case: an old frame then fits exactly after a new one. */
+            List<Entry> newEntries() {
+                List<Entry> next =
+                        entriesAfter(entries, 1 + random.nextInt(3), term, random.nextInt(4) > 0 ? 200 : 900);
+                entries.addAll(next);
+                return next;
+            }
+
+            void truncate(SegmentedLog open) throws IOException {
+                int kept = (int) Math.max(open.start().index(), entries.size() - 1L - random.nextInt(6));
+                if (kept < entries.size()) {
+                    SegmentedLog target = bug == Bug.TRUNCATION_WITHOUT_BARRIER ? open("0" + name) : open;
+                    durableIndex = Math.min(durableIndex, kept);
+                    target.truncateFrom(kept + 1L);
+                    keep(kept);
+                }
+            }
+
+            void close() {
+                SegmentedLog open = log;
+                log = null;
+                try {
+                    if (open != null) {
+                        open.close();
+                    }
+                } catch (IOException e) {
+                    // The next open checks the contents.
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,331 @@
+package io.millrace.raft.runtime;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import io.millrace.protocol.FlushPolicy;
+import io.millrace.raft.RaftFixtures;
+import io.millrace.raft.log.LogCorruptedException;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.redo.RedoFixture;
+import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.Payload;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.EnumSource.Mode;
+
+/** Tests when writes are fsynced and when they are reported as durable. */
+public class LogWriterTest {
+    private static final ActorTestKit KIT = ActorTestKit.create("writers", RaftFixtures.CONFIG);
+    private static final long HOUR_MILLIS = 3_600_000;
+
+    private final SimulatedStorage storage = new SimulatedStorage();
+    private final TestProbe<LogWriter.Event> listener = KIT.createTestProbe();
+    private long lastIndex;
+    private RedoLog.@Nullable Handle redoHandle;
+    /** The writer blocks in opening its log until this future completes. */
+    private CompletableFuture<Boolean> opening = CompletableFuture.completedFuture(true);
+
+    @AfterAll
+    static void stopSystem() {
+        KIT.shutdownTestKit();
+    }
+
+    private ActorRef<LogWriter.Command> writer(FlushPolicy policy) {
+        var writer = KIT.spawn(LogWriter.create(new SimulatedLogLocation(), policy, listener.getRef(), nanos -> {}));
+        listener.expectMessageClass(LogWriter.Absent.class);
+        writer.tell(LogWriter.Create.INSTANCE);
+        listener.expectMessageClass(LogWriter.Opened.class);
+        return writer;
+    }
+
+    private static FlushPolicy policy(FlushPolicy.When when) {
+        return switch (when) {
+            case COMMIT -> FlushPolicy.COMMIT;
+            case INTERVAL -> FlushPolicy.every(HOUR_MILLIS);
+            case OS -> FlushPolicy.OS;
+        };
+    }
+
+    /** Writes an entry and returns the number of fsyncs before it was reported as durable. */
+    private int fsyncsFor(ActorRef<LogWriter.Command> writer, EntryType type) {
+        return fsyncsFor(writer, OptionalLong.empty(), type);
+    }
+
+    private int fsyncsFor(ActorRef<LogWriter.Command> writer, OptionalLong truncateFrom, EntryType type) {
+        int before = storage.flushes();
+        lastIndex = truncateFrom.orElse(lastIndex + 1);
+        writer.tell(new LogWriter.Write(7, truncateFrom, List.of(new Entry(lastIndex, 1, type, Payload.EMPTY))));
+        assertThat(listener.expectMessageClass(LogWriter.Durable.class))
+                .isEqualTo(new LogWriter.Durable(7, new LogPosition(lastIndex, 1)));
+        return storage.flushes() - before;
+    }
+
+    @Test
+    void commitPolicyFsyncsRecordsBeforeReportingThemDurable() {
+        var writer = writer(FlushPolicy.COMMIT);
+        assertThat(fsyncsFor(writer, EntryType.DATA)).isOne();
+        assertThat(fsyncsFor(writer, EntryType.DATA)).isOne();
+    }
+
+    private RedoFixture useRedoLog() {
+        RedoFixture redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 20, new Random(1));
+        redoHandle = redo.handle("log");
+        return redo;
+    }
+
+    @Test
+    void entriesThatArriveDuringASharedAppendFormTheNextOne() throws InterruptedException {
+        RedoFixture redo = useRedoLog();
+        var writer = writer(FlushPolicy.COMMIT);
+        int flushes = storage.flushes();
+        writer.tell(write(1, OptionalLong.empty(), 1));
+        Runnable commit = redo.commits.take();
+        writer.tell(write(1, OptionalLong.empty(), 2));
+        writer.tell(write(1, OptionalLong.empty(), 3));
+        listener.expectNoMessage();
+
+        commit.run();
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(1, 1)));
+        redo.commits.take().run();
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(3, 1)));
+        assertThat(storage.flushes()).isEqualTo(flushes);
+    }
+
+    @Test
+    void failedSharedAppendIsFsyncedInItsSegment() throws InterruptedException {
+        RedoFixture redo = useRedoLog();
+        var writer = writer(FlushPolicy.COMMIT);
+        int flushes = storage.flushes();
+        redo.storage.failFlushAfter(0);
+        writer.tell(write(1, OptionalLong.empty(), 1));
+
+        redo.commits.take().run();
+
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(1, 1)));
+        assertThat(storage.flushes()).isEqualTo(flushes + 1);
+    }
+
+    @Test
+    void sharedAppendThatIsTruncatedKeepsItsOldEpoch() throws InterruptedException {
+        RedoFixture redo = useRedoLog();
+        var writer = writer(FlushPolicy.COMMIT);
+        writer.tell(write(1, OptionalLong.empty(), 1));
+        Runnable commit = redo.commits.take();
+
+        writer.tell(write(2, OptionalLong.of(1), 1));
+
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(1, 1)));
+        listener.expectNoMessage();
+        commit.run();
+        if (redo.storage.flushes() == 3) { // the first append and the two barriers
+            redo.commits.take().run();
+        }
+        listener.expectMessage(new LogWriter.Durable(2, new LogPosition(1, 2)));
+    }
+
+    /** Queues all commands while the writer is blocked, so that it finds them in its mailbox together. */
+    private void sendTogether(FlushPolicy policy, LogWriter.Command... commands) {
+        opening = new CompletableFuture<>();
+        var writer = KIT.spawn(LogWriter.create(new SimulatedLogLocation(), policy, listener.getRef(), nanos -> {}));
+        writer.tell(LogWriter.Create.INSTANCE);
+        List.of(commands).forEach(writer::tell);
+        opening.complete(true);
+        listener.expectMessageClass(LogWriter.Absent.class);
+        listener.expectMessageClass(LogWriter.Opened.class);
+    }
+
+    private static LogWriter.Write write(long epoch, OptionalLong truncateFrom, long index) {
+        return new LogWriter.Write(
+                epoch, truncateFrom, List.of(new Entry(index, epoch, EntryType.DATA, Payload.EMPTY)));
+    }
+
+    @Test
+    void queuedEntriesAreWrittenTogether() {
+        int count = 100;
+        sendTogether(
+                FlushPolicy.COMMIT,
+                LongStream.rangeClosed(1, count)
+                        .mapToObj(index -> write(1, OptionalLong.empty(), index))
+                        .toArray(LogWriter.Command[]::new));
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(count, 1)));
+        assertThat(storage.writes())
+                .as("header, entries, preallocation, flush marker")
+                .isLessThanOrEqualTo(4);
+    }
+
+    @Test
+    void truncationRemovesEntriesQueuedBeforeIt() throws IOException {
+        sendTogether(
+                FlushPolicy.COMMIT,
+                write(1, OptionalLong.empty(), 1),
+                write(1, OptionalLong.empty(), 2),
+                write(1, OptionalLong.empty(), 3),
+                write(2, OptionalLong.of(2), 2));
+        listener.expectMessage(new LogWriter.Durable(2, new LogPosition(2, 2)));
+        assertThat(SegmentedLog.open(storage.copy(), LogSettings.DEFAULT, OffsetReader.withoutOffsets())
+                        .read(1, 3, Integer.MAX_VALUE))
+                .extracting(Entry::position)
+                .containsExactly(new LogPosition(1, 1), new LogPosition(2, 2));
+    }
+
+    @Test
+    void intervalFsyncDoesNotCoverAConfigurationAppendedAfterIt() throws IOException {
+        Entry configuration = new Entry(1, 1, EntryType.CONFIGURATION, Payload.EMPTY);
+        sendTogether(
+                FlushPolicy.every(HOUR_MILLIS),
+                new LogWriter.Write(1, OptionalLong.empty(), List.of(configuration)),
+                LogWriter.FsyncTimeout.INSTANCE);
+        listener.expectMessage(new LogWriter.Durable(1, configuration.position()));
+        assertThat(lastAfterCrash()).isEqualTo(configuration.position());
+    }
+
+    private LogPosition lastAfterCrash() throws IOException {
+        storage.crash(dropUnflushed());
+        return SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets())
+                .lastPosition();
+    }
+
+    @Test
+    void flushMarkerDistinguishesCorruptionOfTheLastEntryFromATornWrite() {
+        var writer = writer(FlushPolicy.COMMIT);
+        int count = 3;
+        for (int i = 0; i < count; i++) {
+            fsyncsFor(writer, EntryType.DATA);
+        }
+        int endOfLast = 64 + count * 41; // the segment header plus frames with empty payloads
+        listener.awaitAssert(() -> {
+            SimulatedStorage corrupted = storage.copy();
+            corrupted.flipBit("00000000000000000001.log", endOfLast - 2, 0);
+            return assertThatExceptionOfType(LogCorruptedException.class)
+                    .isThrownBy(() -> SegmentedLog.open(corrupted, LogSettings.DEFAULT, OffsetReader.withoutOffsets()));
+        });
+    }
+
+    @Test
+    void entriesThatFailToWriteAreNeverReportedDurable() {
+        var writer = writer(FlushPolicy.OS);
+        storage.failWriteAfter(0);
+        writer.tell(write(1, OptionalLong.empty(), 1));
+        assertThat(listener.expectMessageClass(LogWriter.Failed.class).problem())
+                .contains("cannot write");
+        listener.expectNoMessage();
+    }
+
+    @ParameterizedTest
+    @EnumSource(value = FlushPolicy.When.class, mode = Mode.EXCLUDE, names = "COMMIT")
+    void relaxedPoliciesDoNotFsyncRecords(FlushPolicy.When when) {
+        var writer = writer(policy(when));
+        for (int i = 0; i < 10; i++) {
+            assertThat(fsyncsFor(writer, EntryType.DATA)).isZero();
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void raftControlEntriesAndTruncationsAreAlwaysFsynced(FlushPolicy.When when) {
+        var writer = writer(policy(when));
+        assertThat(fsyncsFor(writer, EntryType.NOOP)).isOne();
+        fsyncsFor(writer, EntryType.DATA);
+        assertThat(fsyncsFor(writer, EntryType.CONFIGURATION)).isOne();
+        fsyncsFor(writer, EntryType.DATA);
+        int before = storage.flushes();
+        fsyncsFor(writer, OptionalLong.of(2), EntryType.DATA); // truncates the configuration entry
+        assertThat(storage.flushes()).isGreaterThan(before);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void cleanShutdownFlushesEverything(FlushPolicy.When when) throws IOException {
+        var writer = writer(policy(when));
+        fsyncsFor(writer, EntryType.DATA);
+        KIT.stop(writer);
+        assertThat(lastAfterCrash()).isEqualTo(new LogPosition(1, 1));
+    }
+
+    @Test
+    void intervalPolicyFsyncsOncePerInterval() {
+        var writer = writer(FlushPolicy.every(50));
+        int before = storage.flushes();
+        fsyncsFor(writer, EntryType.DATA);
+        listener.awaitAssert(() -> {
+            assertThat(storage.flushes()).isEqualTo(before + 1);
+            return null;
+        });
+        fsyncsFor(writer, EntryType.DATA);
+        listener.awaitAssert(() -> {
+            assertThat(storage.flushes()).isEqualTo(before + 2);
+            return null;
+        });
+    }
+
+    @Test
+    void failedBackgroundFsyncIsFatal() {
+        var writer = writer(FlushPolicy.every(1));
+        storage.failFlushAfter(0);
+        fsyncsFor(writer, EntryType.DATA);
+        assertThat(listener.expectMessageClass(LogWriter.Failed.class).problem())
+                .contains("cannot fsync");
+        lastIndex++;
+        writer.tell(new LogWriter.Write(
+                7, OptionalLong.empty(), List.of(new Entry(lastIndex, 1, EntryType.DATA, Payload.EMPTY))));
+        listener.expectNoMessage();
+    }
+
+    /** Returns a crash randomizer that discards everything not fsynced. */
+    public static Random dropUnflushed() {
+        return new Random() {
+            @Override
+            public int nextInt(int bound) {
+                return 0;
+            }
+
+            @Override
+            public boolean nextBoolean() {
+                return false;
+            }
+        };
+    }
+
+    private final class SimulatedLogLocation implements LogWriter.LogLocation {
+        @Override
+        public LogWriter.Event open() {
+            opening.join();
+            return new LogWriter.Absent(DataLossDetector.LogState.NEVER_CREATED);
+        }
+
+        @Override
+        public LogWriter.Opened create() throws IOException {
+            SegmentedLog log =
+                    SegmentedLog.openShared(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets(), redoHandle);
+            return new LogWriter.Opened(log, true, Optional.empty());
+        }
+
+        @Override
+        public void deleteProducerSnapshots() {}
+
+        @Override
+        public void quarantine() {
+            throw new IllegalStateException("unexpected quarantine");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+package io.millrace.raft.sim;
+
+import io.millrace.raft.log.EntriesUnavailableException;
+import io.millrace.raft.log.LogCorruptedException;
+import io.millrace.raft.log.SegmentedLog;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.SplittableRandom;
+
+/**
+ * The cleaner thread for one run of a member. At random times it runs the production {@link Compaction} with a tiny key
+ * table, requests the prefix truncation, and has the log checked.
+ */
+final class SimulatedCleaner {
+    private static final int CONCURRENT_EVENTS_MAX = 300;
+
+    private final Shell shell;
+    private final World world;
+    private final SegmentedLog log;
+    private final SplittableRandom random;
+    private final Compaction.Cleaner cleaner;
+    private final long intervalMicrosMax;
+
+    /** The number of batches after which the current round lets other events run. */
+    private int batchesUntilYield;
+
+    SimulatedCleaner(Shell shell, World world, SegmentedLog log, SplittableRandom random) {
+        this.shell = shell;
+        this.world = world;
+        this.log = log;
+        this.random = random;
+        this.cleaner = world.behavior.compaction().orElseThrow().newCleaner(log, random, world.timeline::nowMillis);
+        this.intervalMicrosMax = 100_000L << random.nextInt(5);
+    }
+
+    void start() {
+        run(this::check);
+        schedule();
+    }
+
+    private void schedule() {
+        world.timeline.after(1 + random.nextLong(intervalMicrosMax), () -> {
+            if (shell.isRunning()) {
+                run(this::clean);
+            }
+            if (!shell.hasStopped()) {
+                schedule();
+            }
+        });
+    }
+
+    private interface Task {
+        void run() throws IOException;
+    }
+
+    private void run(Task task) {
+        try {
+            task.run();
+        } catch (EntriesUnavailableException e) {
+            world.counts.count(Fault.CLEANING_ABANDONED);
+        } catch (LogCorruptedException e) {
+            if (!shell.hasStopped()) {
+                shell.readFailed(e);
+            }
+        } catch (IOException e) {
+            world.counts.count(Fault.CLEANING_ABANDONED);
+            if (!shell.hasStopped() && shell.member.disk.storage().isHalted()) {
+                shell.failed(e);
+            }
+        }
+    }
+
+    private void clean() throws IOException {
+        long stableIndex = world.behavior.cleanUpTo(shell.stableIndex(), shell.lastIndex());
+        long logStartOffset = world.compaction.logStartOffset();
+        log.compacted().deleteIfBelow(logStartOffset);
+        Optional<Compaction.Round> plan = cleaner.plan(stableIndex, logStartOffset);
+        if (plan.isPresent()) {
+            batchesUntilYield = random.nextInt(4) == 0 ? 1 + random.nextInt(20) : -1;
+            if (world.behavior.truncatesBeforeCleaning()) {
+                shell.truncatePrefix(plan.get().lastIndex());
+            }
+            int keysMax = random.nextBoolean() ? 1 + random.nextInt(4) : 1_000;
+            if (plan.get().clean(keysMax, this::onBatch)) {
+                world.counts.count(Fault.LOG_CLEANED);
+            }
+        }
+        if (!shell.hasStopped()) {
+            check();
+            cleaner.lastReplacedIndex(stableIndex).ifPresent(this::truncateIfApplied);
+        }
+    }
+
+    private void truncateIfApplied(long index) {
+        shell.truncatePrefix(Math.min(index, shell.partition().appliedIndex()));
+    }
+
+    /** Deletes a random prefix of the records, as retention and DeleteRecords do. */
+    void deleteRecords() {
+        long index = Math.min(shell.stableIndex(), shell.partition().appliedIndex());
+        if (index > 0 && world.compaction.deleteUpTo(index, random)) {
+            shell.truncatePrefix(index);
+        }
+    }
+
+    /** Checks what a consumer of this replica would read. */
+    void checkNow() {
+        run(this::check);
+    }
+
+    private void check() throws IOException {
+        world.compaction.checkReplica(shell.id(), log, shell.stableIndex());
+    }
+
+    /** Simulates concurrency by running other events, such as a crash or a snapshot, in the middle of a round. */
+    private void onBatch() throws IOException {
+        if (--batchesUntilYield == 0 && !world.faults.equals(FaultProfile.NONE)) {
+            for (int events = random.nextInt(CONCURRENT_EVENTS_MAX); events > 0; events--) {
+                world.environment.next();
+            }
+        }
+        if (shell.hasStopped()) {
+            throw new IOException("the member has stopped");
+        }
+    }
+}

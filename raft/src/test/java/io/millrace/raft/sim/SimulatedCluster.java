@@ -1,0 +1,324 @@
+package io.millrace.raft.sim;
+
+import io.millrace.raft.message.Input;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.RaftSettings;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/**
+ * A simulation of one Raft group with injected faults. It runs in one thread on virtual time and is fully determined by
+ * its scenario.
+ */
+public final class SimulatedCluster {
+    /** The time within which the group must recover after the faults end: ten maximum election timeouts. */
+    private static final long RECOVERY_MILLIS = 10_000;
+
+    /** The event limit for that time. It is exceeded only if members are in a busy loop. */
+    private static final long RECOVERY_EVENTS = 200_000;
+
+    private static final long REASSIGNMENT_MILLIS = 30_000;
+
+    private static final int CLOSING_PROPOSALS = 5;
+
+    private final Scenario scenario;
+    private final World world;
+    private final Clients clients;
+    private final Chaos chaos;
+    private final SplittableRandom random;
+
+    SimulatedCluster(long seed) {
+        this(Scenario.ofSeed(seed), ShellBehavior.CORRECT, Set.of(), HashingStateMachine::new);
+    }
+
+    /**
+     * Creates the simulation and starts its members.
+     *
+     * @param unchecked properties to ignore, in order to test which other checks detect a bug
+     * @param stateMachines creates a state machine for each run of each member
+     */
+    public SimulatedCluster(
+            Scenario scenario,
+            ShellBehavior behavior,
+            Set<Property> unchecked,
+            Supplier<ObservableStateMachine> stateMachines) {
+        this.scenario = scenario;
+        this.random = new SplittableRandom(scenario.seed());
+        this.world = World.singleGroup(scenario, behavior, unchecked, stateMachines, random.split());
+        this.clients = new Clients(world, random.split());
+        this.chaos = new Chaos(world, random.split());
+        world.members.values().forEach(SimulatedMember::start);
+        clients.start();
+        chaos.start();
+    }
+
+    /** Runs the given number of events. */
+    public void run(long events) {
+        withFailureReport(() -> {
+            for (long i = 0; i < events; i++) {
+                world.environment.next();
+            }
+        });
+    }
+
+    /**
+     * Ends all faults and checks liveness. Within {@value #RECOVERY_MILLIS} ms of virtual time, a leader must be
+     * elected, commit new proposals, and bring all members to the same log, including everything that was ever
+     * acknowledged. Finally, the group quiesces and must survive the loss of its leader. Half of the seeds first
+     * require progress from a majority alone.
+     */
+    public void heal() {
+        withFailureReport(() -> {
+            clients.stop();
+            chaos.stop();
+            world.faults = FaultProfile.NONE;
+            if (random.nextBoolean()) {
+                requireProgressOfAMajority();
+            }
+            world.trace.global("healed");
+            repair(world.members.keySet());
+            world.shells().forEach(shell -> shell.deliver(new Input.TargetVoters(world.target())));
+            long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
+            long target = world.history.acknowledgedCount() + CLOSING_PROPOSALS;
+            runUntil("acknowledgements", deadlineMillis, () -> {
+                proposeIfIdle();
+                return world.history.acknowledgedCount() >= target;
+            });
+            runUntil(
+                    "equal logs",
+                    deadlineMillis,
+                    () -> world.shells().size() == world.members.size()
+                            && isRecovered(world.group())
+                            && world.checks.areEqual(world.group()));
+            awaitTarget();
+            world.shells().forEach(shell -> shell.cleaner().ifPresent(SimulatedCleaner::checkNow));
+            readAtEveryMember();
+            loseLeaderWhileQuiesced();
+        });
+    }
+
+    private void repair(Set<NodeId> nodes) {
+        world.network.healBetween(nodes);
+        for (NodeId node : nodes) {
+            SimulatedMember member = member(node);
+            member.disk.storage().clearFaults();
+            member.clock.runAt(1_000);
+            member.setStaysDown(false);
+            member.start();
+            Shell shell = member.shell();
+            if (shell != null) {
+                shell.resume();
+                shell.arm();
+                shell.setDiskLatencyMicrosMax(4_000);
+            }
+        }
+    }
+
+    /**
+     * Repairs only a random majority, which must then commit. The other members keep their cut links, lose some more, and
+     * do not restart. Ending all faults would hide a livelock that needs a lasting fault.
+     */
+    private void requireProgressOfAMajority() {
+        Set<NodeId> majority = new TreeSet<>(world.members.keySet());
+        List<NodeId> nodes = new ArrayList<>(majority);
+        Collections.shuffle(nodes, new Random(random.nextLong()));
+        for (NodeId node : nodes) {
+            majority.remove(node);
+            if (isHealthyMajority(majority)) {
+                freezeFaultsOf(node);
+            } else {
+                majority.add(node);
+            }
+        }
+        world.environment.note("faults are frozen, except among " + majority);
+        repair(majority);
+        long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
+        long appendedIndex =
+                world.shells().stream().mapToLong(Shell::lastIndex).max().orElse(0);
+        runUntil("progress of " + majority, deadlineMillis, () -> {
+            proposeIfIdle();
+            // A membership change that was in progress can make the other members necessary.
+            return !isHealthyMajority(majority)
+                    || world.shells().stream()
+                            .anyMatch(shell -> majority.contains(shell.id())
+                                    && shell.core().commitIndex() > appendedIndex + CLOSING_PROPOSALS);
+        });
+    }
+
+    private void freezeFaultsOf(NodeId node) {
+        member(node).setStaysDown(true);
+        Shell shell = member(node).shell();
+        if (shell != null) {
+            shell.setDiskLatencyMicrosMax(4_000); // A leader with a slow disk makes progress, but misses the deadline.
+        }
+        for (NodeId other : world.members.keySet()) {
+            if (random.nextBoolean()) {
+                world.network.cut(node, other);
+            }
+            if (random.nextBoolean()) {
+                world.network.cut(other, node);
+            }
+        }
+    }
+
+    private boolean isHealthyMajority(Set<NodeId> nodes) {
+        return world.checks
+                .possibleConfigurations()
+                .allMatch(configuration -> nodes.stream()
+                                .filter(node -> configuration.isVoter(node)
+                                        && member(node).isHealthy()
+                                        && configuration.incarnationOf(node)
+                                                == member(node).incarnation())
+                                .count()
+                        >= configuration.quorum());
+    }
+
+    private SimulatedMember member(NodeId node) {
+        return Objects.requireNonNull(world.members.get(node));
+    }
+
+    /** Waits for a pending reassignment, which may have to replace all members. */
+    private void awaitTarget() {
+        if (!world.target().isEmpty()) {
+            runUntil(
+                    "the target members",
+                    world.timeline.nowMillis() + REASSIGNMENT_MILLIS,
+                    () -> world.shells().stream()
+                            .anyMatch(shell -> shell.considersItselfLeader()
+                                    && shell.core().isMembershipCommitted()
+                                    && shell.core().membership().voters().equals(world.target())
+                                    && shell.core().membership().learners().isEmpty()));
+        }
+    }
+
+    private void readAtEveryMember() {
+        long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
+        for (Shell first : world.group()) {
+            long before = first.partition().endReadsCompleted();
+            runUntil("a read on " + first.id(), deadlineMillis, () -> {
+                Shell shell = first.member.shell();
+                if (shell == null) {
+                    return false; // the member is being rebuilt; retry the read after its restart
+                }
+                if (!shell.partition().hasEndReads()) {
+                    shell.partition().readEnd();
+                }
+                return shell.partition().endReadsCompleted() > (shell == first ? before : 0);
+            });
+        }
+    }
+
+    /** Waits until the group quiesces and kills its leader. The other members must wake, elect a leader and commit. */
+    private void loseLeaderWhileQuiesced() {
+        if (scenario.settings().quiesceAfterMillis() == RaftSettings.NEVER) {
+            return;
+        }
+        runUntil(
+                "sleep",
+                world.timeline.nowMillis() + RECOVERY_MILLIS,
+                () -> !world.group().isEmpty()
+                        && world.group().stream().allMatch(shell -> shell.core().isQuiesced()));
+        Shell leader = world.group().stream()
+                .filter(Shell::considersItselfLeader)
+                .findFirst()
+                .orElseThrow();
+        boolean hasQuorumWithoutLeader = leader.core().membership().voters().size() >= 3
+                && world.members.values().stream().allMatch(SimulatedMember::isHealthy);
+        if (!hasQuorumWithoutLeader) {
+            return;
+        }
+        leader.member.die();
+        long target = world.history.acknowledgedCount() + CLOSING_PROPOSALS;
+        runUntil("a new leader after quiescence", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> {
+            proposeIfIdle();
+            return world.history.acknowledgedCount() >= target;
+        });
+    }
+
+    private void proposeIfIdle() {
+        if (world.shells().stream()
+                .noneMatch(shell ->
+                        shell.considersItselfLeader() && shell.partition().hasPendingProposals())) {
+            clients.produce();
+        }
+    }
+
+    private void runUntil(String what, long deadlineMillis, BooleanSupplier condition) {
+        world.environment.runUntil(() -> what, deadlineMillis, RECOVERY_EVENTS, condition);
+    }
+
+    /** Runs until a leader is serving, and returns its id. */
+    NodeId runUntilServed() {
+        withFailureReport(() -> runUntil("a leader", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> serving()
+                .isPresent()));
+        return serving().orElseThrow().id();
+    }
+
+    /** Sends requests to the serving leader, one at a time, until one is acknowledged. */
+    void runUntilAcknowledged() {
+        withFailureReport(() -> {
+            long target = world.history.acknowledgedCount() + 1;
+            runUntil("an acknowledgement", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> {
+                proposeIfIdle();
+                return world.history.acknowledgedCount() >= target;
+            });
+        });
+    }
+
+    private Optional<Shell> serving() {
+        return world.shells().stream()
+                .filter(shell -> shell.partition().isServing())
+                .findFirst();
+    }
+
+    Shell shell(NodeId member) {
+        return Objects.requireNonNull(member(member).shell());
+    }
+
+    /** Returns whether no member is still recovering. */
+    private static boolean isRecovered(List<Shell> group) {
+        return !group.isEmpty() && group.stream().allMatch(shell -> shell.core().isRecovered());
+    }
+
+    private void withFailureReport(Runnable action) {
+        world.environment.withFailureReport(scenario, action);
+    }
+
+    public long traceHash() {
+        return world.trace.hash();
+    }
+
+    long acknowledgedCount() {
+        return world.history.acknowledgedCount();
+    }
+
+    long readCount() {
+        return world.history.readCount();
+    }
+
+    long virtualMicros() {
+        return world.timeline.nowMicros();
+    }
+
+    long eventCount() {
+        return world.timeline.eventCount();
+    }
+
+    /** Returns how many times a member has quiesced. */
+    long quiesceCount() {
+        return world.quiesceCount;
+    }
+
+    public FaultCounts faults() {
+        return world.counts;
+    }
+}

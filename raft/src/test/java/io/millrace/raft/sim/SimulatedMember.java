@@ -1,0 +1,357 @@
+package io.millrace.raft.sim;
+
+import io.millrace.raft.log.LogCorruptedException;
+import io.millrace.raft.log.SegmentedLog;
+import io.millrace.raft.message.HardState;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.model.Entry;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.snapshot.Snapshot;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
+
+/** A member across restarts. Its machine, journal and disk survive crashes, but its {@link Shell} does not. */
+final class SimulatedMember {
+    /** The reboot time after a power failure. It is long enough for the other members to elect a leader. */
+    private static final long BOOT_MICROS = 5_000_000;
+
+    final NodeId id;
+    final Machine machine;
+    final NodeClock clock;
+    final SimulatedJournal journal;
+    final SimulatedDisk disk;
+    private final World world;
+    private final SplittableRandom random;
+    private @Nullable Shell shell;
+    private int startCount;
+    private boolean staysDown;
+    /** Whether bits on its disk have been flipped. The member may not have noticed yet. */
+    private boolean corrupted;
+    /** Whether opening the log revealed that corruption had lost flushed entries. */
+    private boolean lostFlushedEntries;
+    /**
+     * The end of its log at the last crash, if unflushed entries may have been lost. The member is healthy again once
+     * it reaches this position.
+     */
+    private LogPosition endBeforeCrash = LogPosition.ZERO;
+
+    private long bootsUntilMicros;
+    /** The entries that were on its lost disks. */
+    private final Set<Entry> lost = new HashSet<>();
+
+    SimulatedMember(NodeId id, World world, Machine machine, SplittableRandom random) {
+        this.id = id;
+        this.machine = machine;
+        this.clock = machine.clock;
+        this.world = world;
+        this.random = random;
+        this.journal = new SimulatedJournal(
+                world.isBootstrapVoter(id) ? HardState.INITIAL : recoveringState(0, Optional.empty()));
+        this.disk = new SimulatedDisk(world.scenario.log(), random.split(), new SimulatedDisk.Observer() {
+            @Override
+            public void onTruncated(List<Entry> entries) {
+                world.checks.truncatedOnDisk(id, entries);
+            }
+
+            @Override
+            public List<Entry> committedUpTo(long index) {
+                return world.checks.committedUpTo(index);
+            }
+
+            @Override
+            public void onViolation(String description) {
+                world.checks.check(false, Property.LOG_DURABILITY, "%s %s", id, description);
+            }
+
+            @Override
+            public void onFlushedEntriesLost(int flushed, int found) {
+                world.checks.check(
+                        corrupted,
+                        Property.LOG_DURABILITY,
+                        "%s flushed %s entries but recovered %s",
+                        id,
+                        flushed,
+                        found);
+                world.counts.count(Fault.UNDETECTABLE_CORRUPTION);
+                // the member cannot detect this; continuing would only exercise that documented limitation
+                lostFlushedEntries = true;
+            }
+
+            @Override
+            public void onUnflushedEntriesLost(List<Entry> entries) {
+                world.counts.count(Fault.UNFLUSHED_LOST);
+                world.trace.fault(id, "lost " + entries.size() + " unflushed entries");
+                lost.addAll(entries);
+            }
+        });
+    }
+
+    /** Returns the running shell, or null while the member is down. */
+    @Nullable Shell shell() {
+        return shell;
+    }
+
+    /** Returns how many times the member has been started. */
+    int startCount() {
+        return startCount;
+    }
+
+    boolean isCorrupted() {
+        return corrupted;
+    }
+
+    void markCorrupted() {
+        corrupted = true;
+    }
+
+    /** Returns whether the member has all of its votes and acknowledged entries, and is not recovering. */
+    boolean isHealthy() {
+        return !corrupted && !journal.durable().recovering() && hasRegainedLog();
+    }
+
+    private boolean hasRegainedLog() {
+        return world.behavior.flushDelayMicros() == 0
+                || (shell != null && endOfLog().isAtLeastAsUpToDateAs(endBeforeCrash));
+    }
+
+    private LogPosition endOfLog() {
+        List<Entry> synced = disk.synced();
+        return synced.isEmpty()
+                ? LogPosition.ZERO
+                : synced.get(synced.size() - 1).position();
+    }
+
+    long incarnation() {
+        return journal.durable().incarnation();
+    }
+
+    boolean hasOrHadOnDisk(Entry entry) {
+        List<Entry> synced = disk.synced();
+        return lost.contains(entry)
+                || (synced.size() >= entry.index()
+                        && synced.get((int) entry.index() - 1).equals(entry));
+    }
+
+    private HardState recoveringState(long term, Optional<NodeId> vote) {
+        return HardState.recovering(term, vote, 1 + random.nextLong(Long.MAX_VALUE));
+    }
+
+    /** Loses the log, the journal or both, and restarts the member. */
+    void loseDisk() {
+        end("loses its disk");
+        disk.kill();
+        if (random.nextInt(3) == 0) {
+            restartAsNewIncarnation(recoveringState(disk.lastTerm(), Optional.empty()));
+        } else {
+            rebuild();
+        }
+    }
+
+    /** Loses both the log and the journal, because the broker's whole disk is gone. */
+    void loseWholeDisk() {
+        end("loses its disk");
+        disk.kill();
+        loseLog();
+        restartAsNewIncarnation(recoveringState(0, Optional.empty()));
+    }
+
+    /** Deletes the log of a replica that is no longer needed. The journal keeps the term and the vote. */
+    void delete() {
+        end("is deleted");
+        disk.kill();
+        rebuildFromJournal();
+    }
+
+    /** Restarts the member without its log, and possibly without its journal. */
+    private void rebuild() {
+        if (random.nextBoolean()) {
+            loseLog();
+            restartAsNewIncarnation(recoveringState(0, Optional.empty()));
+        } else {
+            rebuildFromJournal();
+        }
+    }
+
+    private void rebuildFromJournal() {
+        loseLog();
+        HardState before = journal.durable();
+        restartAsNewIncarnation(
+                HardState.recovering(before.term(), before.vote(), HardState.nextIncarnation(before.incarnation())));
+    }
+
+    private void loseLog() {
+        lost.addAll(disk.synced());
+        disk.wipe();
+    }
+
+    /** Discards the corrupt log after the group has approved it. */
+    void restartAsNewIncarnation() {
+        world.counts.count(Fault.REPAIRED);
+        end("discards its corrupt log");
+        disk.kill();
+        rebuildFromJournal();
+    }
+
+    private void restartAsNewIncarnation(HardState state) {
+        world.counts.count(Fault.REBUILT);
+        corrupted &= disk.lastTerm() > 0; // the flipped bits disappear with the log
+        lostFlushedEntries = false;
+        journal.replace(world.behavior.rebuilt(state));
+        world.checks.diskLost(id);
+        restartLater();
+    }
+
+    void start() {
+        if (shell != null || staysDown || !machine.mayStart(this) || world.timeline.nowMicros() < bootsUntilMicros) {
+            return;
+        }
+        startCount++;
+        SegmentedLog opened;
+        Optional<Snapshot> startSnapshot;
+        try {
+            opened = disk.open();
+            startSnapshot = opened.startSnapshot();
+        } catch (LogCorruptedException e) {
+            onCorruptLog(e);
+            return;
+        } catch (IOException e) {
+            world.trace.fault(id, "cannot open its log: " + e.getMessage());
+            world.counts.count(Fault.RECOVERY_INTERRUPTED);
+            boolean halted = disk.storage().isHalted();
+            crashOrKillDisk();
+            restartLater();
+            if (halted) {
+                machine.powerLost();
+            }
+            return;
+        }
+        if (lostFlushedEntries) {
+            disk.kill();
+            rebuild();
+            return;
+        }
+        world.checks.started(id, disk.synced());
+        Shell started = new Shell(this, startCount, world, opened, startSnapshot, random.split());
+        shell = started;
+        world.lane(id, Trace.Lane.UP);
+        world.trace.at(id, Trace.START_MARK, "starts", started.state());
+        started.startUp();
+    }
+
+    void receive(Message message) {
+        if (shell != null) {
+            shell.receive(message);
+        }
+    }
+
+    /** Prevents or allows restarts. A running member continues to run. */
+    void setStaysDown(boolean staysDown) {
+        this.staysDown = staysDown;
+    }
+
+    /** Stops the member permanently. */
+    void die() {
+        staysDown = true;
+        crash(true);
+    }
+
+    /**
+     * Crashes the member and schedules its restart.
+     *
+     * @param powerLoss whether unflushed data may be lost
+     */
+    void crash(boolean powerLoss) {
+        boolean losesRecords = world.behavior.flushDelayMicros() > 0;
+        if (losesRecords && !world.membershipChanges.mayLoseDataOf(this)) {
+            return; // decision 013 gives no guarantee in this case
+        }
+        LogPosition end = endOfLog();
+        if (stop(powerLoss)) {
+            if (losesRecords) {
+                endBeforeCrash = end.isAtLeastAsUpToDateAs(endBeforeCrash) ? end : endBeforeCrash;
+                bootsUntilMicros = world.timeline.nowMicros() + BOOT_MICROS;
+                world.timeline.at(bootsUntilMicros, this::start);
+            } else {
+                restartLater();
+            }
+        }
+    }
+
+    /** Crashes the member without a restart, and returns whether it was running. */
+    boolean stop(boolean powerLoss) {
+        if (!end(powerLoss ? "loses power" : "is killed")) {
+            return false;
+        }
+        if (powerLoss) {
+            disk.crash(random);
+        } else {
+            disk.kill();
+            world.onConnectionsChanged(this);
+        }
+        return true;
+    }
+
+    private boolean end(String reason) {
+        Shell running = shell;
+        if (running == null) {
+            return false;
+        }
+        world.trace.at(id, Trace.STOP_MARK, reason, running.state());
+        world.lane(id, Trace.Lane.DOWN);
+        running.stop();
+        shell = null;
+        clock.setFrozen(false);
+        journal.crash(random);
+        return true;
+    }
+
+    /** Stops the replica after a disk operation has failed or was interrupted by a power failure. */
+    void diskFailed(Exception failure) {
+        boolean halted = disk.storage().isHalted();
+        if (!halted) {
+            world.counts.count(Fault.DISK_ERROR_STOPPED_A_MEMBER);
+        }
+        if (end(halted ? "loses power during a disk operation" : "stops: " + failure.getMessage())) {
+            crashOrKillDisk();
+            restartLater();
+        }
+        if (halted) {
+            machine.powerLost();
+        }
+    }
+
+    private void crashOrKillDisk() {
+        if (disk.storage().isHalted() || random.nextBoolean()) {
+            disk.crash(random);
+        } else {
+            disk.kill();
+        }
+    }
+
+    /** Records that a read has detected corruption. */
+    void onCorruptionDetected(LogCorruptedException corruption) {
+        world.checks.check(
+                corrupted, Property.LOG_DURABILITY, "%s: %s, but no corruption was injected", id, corruption);
+        world.counts.count(Fault.CORRUPTION_DETECTED);
+        world.trace.fault(id, "cannot read its log: " + corruption.getMessage());
+    }
+
+    /** Rebuilds the member because its log is corrupt at startup, so it cannot know what it has acknowledged. */
+    private void onCorruptLog(LogCorruptedException corruption) {
+        onCorruptionDetected(corruption);
+        end("stops with a corrupt log");
+        disk.kill();
+        rebuild();
+    }
+
+    private void restartLater() {
+        long[] downMicrosMax = {20_000, 800_000, 800_000, world.faults.equals(FaultProfile.NONE) ? 20_000 : 8_000_000};
+        world.timeline.after(1_000 + random.nextLong(downMicrosMax[random.nextInt(4)]), this::start);
+    }
+}

@@ -1,0 +1,49 @@
+package io.millrace.raft.sim;
+
+import java.util.Set;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+
+/** Searches for a seed that exposes a bug. */
+public final class ViolationSearch {
+    private ViolationSearch() {}
+
+    /**
+     * Searches for a bug in the classes of this class's loader. Returns {@code PROPERTY in seed N}, or null if no seed
+     * finds one.
+     *
+     * @param likelySeed see {@link #seeds}
+     */
+    public static @Nullable String findViolation(long likelySeed, long seeds, long steps) {
+        for (long seed : seeds(likelySeed, seeds)) {
+            Property found = violatedProperty(ShellBehavior.CORRECT, Set.of(), seed, steps);
+            if (found != null) {
+                return found + " in seed " + seed;
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Returns the seeds from 1 to {@code count}, starting with the one that last exposed a rare bug. This only saves
+     * time. If that seed no longer exposes the bug after a change to the simulator, all others are tried.
+     */
+    public static long[] seeds(long likelySeed, long count) {
+        return LongStream.concat(LongStream.of(likelySeed), LongStream.rangeClosed(1, count))
+                .filter(seed -> seed <= count)
+                .distinct()
+                .toArray();
+    }
+
+    static @Nullable Property violatedProperty(ShellBehavior behavior, Set<Property> unchecked, long seed, long steps) {
+        try {
+            SimulatedCluster cluster = new SimulatedCluster(
+                    Scenario.ofSeed(seed), behavior, unchecked, HashingStateMachine::new);
+            cluster.run(steps);
+            cluster.heal();
+            return null;
+        } catch (SimulationFailure e) {
+            return e.property();
+        }
+    }
+}

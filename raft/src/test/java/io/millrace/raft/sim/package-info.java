@@ -1,0 +1,41 @@
+/**
+ * A deterministic simulator that runs whole Raft groups in one thread on virtual time, with injected faults. A single
+ * seed determines each run. This page describes the structure for developers who change the simulator.
+ *
+ * <pre>
+ * SimulateCommand, SimulationTest
+ *   Simulation                  runs many seeds on several threads
+ *     SimulatedCluster          runs one Scenario: the size, faults and settings derived from a seed
+ *     ├─ Timeline               the event queue and only source of time; NodeClock is one machine's view of it
+ *     ├─ Chaos, Clients         inject the faults of a FaultProfile; append and read values
+ *     ├─ SimulatedNetwork       loses, delays, duplicates and reorders messages
+ *     ├─ SimulatedMember        the state that survives a crash: clock, journal and SimulatedDisk
+ *     │  ├─ Shell               one run of a member; does what RaftActor does, around the real RaftCore
+ *     │  ├─ SimulatedLogWriter  its disk thread, around the real SegmentedLog; reads use the real CachedLog
+ *     │  └─ SimulatedPartition  does what PartitionActor does, around the real PartitionOffsets
+ *     ├─ SafetyChecks           checks every Property after every event, over the whole history
+ *     ├─ History                checks that the clients' observations are linearizable
+ *     └─ Trace                  the latest events, drawn by SequenceChart, and a hash of all events
+ * </pre>
+ *
+ * <p>Several groups can share machines. A {@code Broker} then hosts members of all groups, which crash and lose their
+ * disks together, and {@code BrokerChaos} injects faults into whole brokers. Each group has its own {@code World}, and
+ * all groups share the time and network of one {@code Environment}. {@link io.millrace.raft.sim.SimulatedBrokers}
+ * exposes this mode to other modules, and the controller's {@code ClusterSimulation} uses it.
+ *
+ * <ul>
+ *   <li>{@code mvn test -pl protocol,partition -Dtest=SimulationTest} runs the seeds of every build.
+ *   <li>{@code bin/millrace simulate --seed 42} replays one seed, such as the one named in a failure. Any change to the
+ *       simulator changes what a seed means, so each bug found also needs a regression test for the faulty class.
+ *   <li>{@link io.millrace.raft.sim.PlantedBugsTest} verifies that the checks detect bugs. A new check needs a new
+ *       bug there. Use {@code -Dsim.bugs.all=true -Dsim.bugs.seeds=500} to count how many seeds
+ *       detect each bug.
+ * </ul>
+ *
+ * <p>To add a fault, add a {@code Fault}, a weight in {@code FaultProfile} and a case in {@code Chaos}. To add a
+ * guarantee, add a {@code Property} and its check. {@code ShellBehavior} has a method for each point at which the code
+ * around the core could go wrong. All randomness is split from the seed's {@link java.util.SplittableRandom}. Nothing
+ * may depend on identity hash codes or the iteration order of a hash set.
+ */
+@org.jspecify.annotations.NullMarked
+package io.millrace.raft.sim;

@@ -1,0 +1,72 @@
+package io.millrace.raft.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.raft.routing.GroupKey;
+import io.millrace.raft.routing.ReservedAddresses;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class SendQueueTest {
+    private static final List<GroupKey> LANES =
+            List.of(new GroupKey(0, 0), ReservedAddresses.ACTORS, PeerFixtures.GROUP);
+
+    private final SendQueue queue = new SendQueue();
+    private final ByteBuf sent = Unpooled.buffer();
+
+    @Test
+    void backlogDelaysOtherLanesByOneTurn() {
+        for (int i = 0; i < 10; i++) {
+            add(2, new byte[200_000]);
+        }
+        drain(1_000);
+        add(0, new byte[1]);
+        add(1, new byte[2]);
+        assertThat(LANES.stream().map(queue::bytes)).containsExactly(6L, 7L, 2_000_050L);
+        assertThat(drainFrames()).extracting(frame -> (int) frame.get(0)).startsWith(2, 0, 1, 2);
+    }
+
+    @Test
+    void framesStayIntactAndInOrderWithinEachLane() {
+        Random random = new Random(1);
+        List<ByteBuffer> added = new ArrayList<>();
+        for (int i = 0; i < 500; i++) {
+            byte[] body = new byte[random.nextInt(random.nextBoolean() ? 3 : 50_000)];
+            random.nextBytes(body);
+            added.add(add(random.nextInt(LANES.size()), body));
+            drain(random.nextInt(random.nextBoolean() ? 8 : 40_000));
+        }
+        Comparator<ByteBuffer> byLane = Comparator.comparing(frame -> frame.get(0));
+        assertThat(drainFrames().stream().sorted(byLane).toList())
+                .isEqualTo(added.stream().sorted(byLane).toList());
+        assertThat(LANES.stream().map(queue::bytes)).containsOnly(0L);
+    }
+
+    /** Queues a frame that starts with the number of its lane, and returns a copy. */
+    private ByteBuffer add(int lane, byte[] body) {
+        List<ByteBuffer> parts = List.of(ByteBuffer.wrap(new byte[] {(byte) lane}), ByteBuffer.wrap(body));
+        queue.add(LANES.get(lane), parts.stream().map(ByteBuffer::duplicate).toList());
+        return PeerFixtures.concat(parts);
+    }
+
+    private void drain(int bytesMax) {
+        ByteBuf buffer = Unpooled.buffer((int) Math.min(bytesMax, queue.bytes()));
+        queue.drainTo(buffer);
+        sent.writeBytes(buffer);
+    }
+
+    private List<ByteBuffer> drainFrames() {
+        drain(Integer.MAX_VALUE);
+        List<ByteBuffer> frames = new ArrayList<>();
+        while (sent.isReadable()) {
+            frames.add(sent.readSlice(sent.readInt()).nioBuffer());
+        }
+        return frames;
+    }
+}
