@@ -188,7 +188,7 @@
       </dependency>
       <dependency>
         <groupId>io.millrace</groupId>
-        <artifactId>millrace-store</artifactId>
+        <artifactId>millrace-object-store</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -218,7 +218,7 @@
       </dependency>
       <dependency>
         <groupId>io.millrace</groupId>
-        <artifactId>millrace-api</artifactId>
+        <artifactId>millrace-requests</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

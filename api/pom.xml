@@ -9,8 +9,8 @@
     <artifactId>millrace</artifactId>
     <version>2.0.0</version>
   </parent>
-  <artifactId>millrace-api</artifactId>
-  <name>Millrace API</name>
+  <artifactId>millrace-requests</artifactId>
+  <name>Millrace requests</name>
   <description>The operations that all protocols share, and health, metrics and tracing.</description>
 
   <dependencies>

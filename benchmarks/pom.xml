@@ -29,7 +29,7 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-store</artifactId>
+      <artifactId>millrace-object-store</artifactId>
     </dependency>
     <dependency>
       <groupId>org.openjdk.jmh</groupId>

@@ -29,7 +29,7 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-api</artifactId>
+      <artifactId>millrace-requests</artifactId>
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
@@ -128,7 +128,7 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-api</artifactId>
+      <artifactId>millrace-requests</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

@@ -24,7 +24,7 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-store</artifactId>
+      <artifactId>millrace-object-store</artifactId>
     </dependency>
     <dependency>
       <groupId>info.picocli</groupId>

@@ -33,7 +33,7 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-store</artifactId>
+      <artifactId>millrace-object-store</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

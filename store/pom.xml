@@ -9,8 +9,8 @@
     <artifactId>millrace</artifactId>
     <version>2.0.0</version>
   </parent>
-  <artifactId>millrace-store</artifactId>
-  <name>Millrace store</name>
+  <artifactId>millrace-object-store</artifactId>
+  <name>Millrace object store</name>
   <description>Object stores for tiered storage and backups: S3 and a directory.</description>
 
   <dependencies>

@@ -16,7 +16,7 @@
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-store</artifactId>
+      <artifactId>millrace-object-store</artifactId>
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>

@@ -1,15 +1,15 @@
 package io.millrace.broker;
 
 import io.micrometer.core.instrument.Counter;
-import io.millrace.api.health.Finding;
-import io.millrace.api.health.Problem;
-import io.millrace.api.metrics.BrokerMetrics;
 import io.millrace.coordinator.runtime.CoordinatorObserver;
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.StalledRecord;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.requests.health.Finding;
+import io.millrace.requests.health.Problem;
+import io.millrace.requests.metrics.BrokerMetrics;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;

@@ -2,8 +2,6 @@ package io.millrace.broker;
 
 import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
-import io.millrace.api.health.Readiness;
-import io.millrace.api.metrics.BrokerMetrics;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.logging.AuditOutput;
 import io.millrace.controller.liveness.BrokerLiveness;
@@ -23,6 +21,8 @@ import io.millrace.raft.journal.JournalFsyncListener;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.transport.PeerId;
 import io.millrace.raft.transport.PeerMessaging;
+import io.millrace.requests.health.Readiness;
+import io.millrace.requests.metrics.BrokerMetrics;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;

@@ -1,13 +1,13 @@
 package io.millrace.broker;
 
-import io.millrace.api.health.Finding;
-import io.millrace.api.health.Problem;
-import io.millrace.api.metrics.TlsMeters;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.SecuritySettings;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.security.tls.BrokerTls.CertificateFile;
 import io.millrace.protocol.security.CertificateId;
+import io.millrace.requests.health.Finding;
+import io.millrace.requests.health.Problem;
+import io.millrace.requests.metrics.TlsMeters;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -16,11 +16,11 @@ import io.millrace.node.storage.DiskMonitor;
 /** Architecture rules for the packages of the modules store, tiering, node, coordinator, api and broker. */
 @AnalyzeClasses(
         packages = {
-            "io.millrace.store",
+            "io.millrace.objectstore",
             "io.millrace.tiering",
             "io.millrace.node",
             "io.millrace.coordinator",
-            "io.millrace.api",
+            "io.millrace.requests",
             "io.millrace.broker"
         },
         importOptions = {ImportOption.DoNotIncludeTests.class, ArchitectureTest.NoTestJars.class})
@@ -53,7 +53,7 @@ class ArchitectureTest {
     static final ArchRule THE_NODE_AND_THE_WIRING_USE_NO_PUBLIC_MESSAGES = noClasses()
             .that()
             .resideOutsideOfPackages(
-                    "io.millrace.api..",
+                    "io.millrace.requests..",
                     "io.millrace.node.error",
                     "io.millrace.coordinator..",
                     "io.millrace.broker.listener..")
@@ -65,7 +65,7 @@ class ArchitectureTest {
     static final ArchRule THE_NODE_AND_THE_WIRING_USE_NO_PROTOBUF = noClasses()
             .that()
             .resideOutsideOfPackages(
-                    "io.millrace.api..",
+                    "io.millrace.requests..",
                     "io.millrace.broker.listener..",
                     "io.millrace.coordinator..",
                     "io.millrace.node.error")
@@ -97,7 +97,7 @@ class ArchitectureTest {
                             "io.millrace.node.replicas..",
                             "io.millrace.coordinator..",
                             "io.millrace.node.cluster.controller..",
-                            "io.millrace.store..",
+                            "io.millrace.objectstore..",
                             "io.millrace.tiering..",
                             "io.millrace.controller..",
                             "io.millrace.partition.replica..")
@@ -109,7 +109,7 @@ class ArchitectureTest {
             .that()
             .haveNameNotMatching(".*BoringSslContexts.*") // It uses Netty only as a TLS library.
             .and()
-            .resideInAnyPackage("io.millrace.api..", "io.millrace.node.error..", "io.millrace.node.security..")
+            .resideInAnyPackage("io.millrace.requests..", "io.millrace.node.error..", "io.millrace.node.security..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(
@@ -126,7 +126,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule ONLY_THE_STORE_USES_THE_AWS_SDK = noClasses()
             .that()
-            .resideOutsideOfPackage("io.millrace.store..")
+            .resideOutsideOfPackage("io.millrace.objectstore..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("software.amazon..");

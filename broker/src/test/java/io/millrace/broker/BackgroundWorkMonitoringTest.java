@@ -2,15 +2,15 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.api.health.Finding;
-import io.millrace.api.health.HealthReport;
-import io.millrace.api.health.HealthStatistics;
-import io.millrace.api.health.Problem;
-import io.millrace.api.metrics.BrokerMetrics;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.StalledRecord;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.requests.health.Finding;
+import io.millrace.requests.health.HealthReport;
+import io.millrace.requests.health.HealthStatistics;
+import io.millrace.requests.health.Problem;
+import io.millrace.requests.metrics.BrokerMetrics;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;

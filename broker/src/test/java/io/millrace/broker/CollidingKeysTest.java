@@ -27,7 +27,7 @@ class CollidingKeysTest {
             .withImportOption(new ImportOption.DoNotIncludeTests())
             .importPackages(
                     "io.millrace.broker.listener.kafka",
-                    "io.millrace.api.group",
+                    "io.millrace.requests.group",
                     "io.millrace.coordinator.group.assign",
                     "io.millrace.controller.api");
 

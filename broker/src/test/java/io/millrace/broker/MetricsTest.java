@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.millrace.api.metrics.PrometheusText;
-import io.millrace.api.metrics.PrometheusText.Family;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.requests.metrics.PrometheusText;
+import io.millrace.requests.metrics.PrometheusText.Family;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;

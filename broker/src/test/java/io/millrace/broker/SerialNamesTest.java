@@ -73,7 +73,7 @@ class SerialNamesTest {
                         "io.millrace.controller",
                         "io.millrace.node",
                         "io.millrace.coordinator",
-                        "io.millrace.api",
+                        "io.millrace.requests",
                         "io.millrace.broker")) {
             // The controller's internal messages never leave their broker.
             if (type.isAssignableTo(JacksonSerializable.class)

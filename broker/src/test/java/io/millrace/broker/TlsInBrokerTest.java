@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import io.millrace.api.health.Finding;
-import io.millrace.api.health.Problem;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.security.tls.TlsFixture;
 import io.millrace.protocol.security.CertifiedKey;
@@ -15,6 +13,8 @@ import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.requests.health.Finding;
+import io.millrace.requests.health.Problem;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;

@@ -1,13 +1,13 @@
 package io.millrace.tiering;
 
+import io.millrace.objectstore.MissingObjectException;
+import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
-import io.millrace.store.MissingObjectException;
-import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

@@ -1,10 +1,10 @@
 package io.millrace.tiering;
 
+import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.protocol.record.RecordBatch;
-import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,9 +1,9 @@
 package io.millrace.tiering;
 
+import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.UploadRound;
-import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,9 +2,9 @@ package io.millrace.tiering;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import io.millrace.objectstore.MissingObjectException;
+import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.replica.remote.DamagedObjectException;
-import io.millrace.store.MissingObjectException;
-import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,5 +1,6 @@
 package io.millrace.tiering;
 
+import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.RemoteLog;
@@ -7,7 +8,6 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.store.ObjectStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.millrace.tiering;
 
+import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.replica.remote.DamagedObjectException;
-import io.millrace.store.ObjectStore;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,5 +1,6 @@
 package io.millrace.tiering;
 
+import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.remote.LocalBatches;
@@ -10,7 +11,6 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.raft.model.Payload;
-import io.millrace.store.ObjectStore;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.Closeable;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.millrace.tiering;
 
-import io.millrace.store.MissingObjectException;
-import io.millrace.store.ObjectStore;
+import io.millrace.objectstore.MissingObjectException;
+import io.millrace.objectstore.ObjectStore;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;

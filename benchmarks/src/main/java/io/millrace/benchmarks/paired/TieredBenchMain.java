@@ -8,7 +8,7 @@ import io.millrace.benchmarks.servers.ProcessGroup;
 import io.millrace.benchmarks.servers.SeaweedStore;
 import io.millrace.benchmarks.servers.ServerCluster;
 import io.millrace.client.common.Transport;
-import io.millrace.store.ObjectStores;
+import io.millrace.objectstore.ObjectStores;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

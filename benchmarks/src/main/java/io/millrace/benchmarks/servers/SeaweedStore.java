@@ -1,7 +1,7 @@
 package io.millrace.benchmarks.servers;
 
-import io.millrace.store.ObjectStore;
-import io.millrace.store.ObjectStores;
+import io.millrace.objectstore.ObjectStore;
+import io.millrace.objectstore.ObjectStores;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

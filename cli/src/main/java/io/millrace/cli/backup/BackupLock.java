@@ -1,7 +1,7 @@
 package io.millrace.cli.backup;
 
 import io.millrace.cli.support.CliException;
-import io.millrace.store.ObjectStore;
+import io.millrace.objectstore.ObjectStore;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;

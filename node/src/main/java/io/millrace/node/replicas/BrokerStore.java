@@ -1,8 +1,8 @@
 package io.millrace.node.replicas;
 
-import io.millrace.store.MissingObjectException;
-import io.millrace.store.ObjectStore;
-import io.millrace.store.ObjectStores;
+import io.millrace.objectstore.MissingObjectException;
+import io.millrace.objectstore.ObjectStore;
+import io.millrace.objectstore.ObjectStores;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;

@@ -1,6 +1,6 @@
 package io.millrace.node.replicas;
 
-import io.millrace.store.ObjectStores;
+import io.millrace.objectstore.ObjectStores;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

@@ -3,7 +3,7 @@ package io.millrace.node.replicas;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.config.SettingsLoader;
-import io.millrace.store.ObjectStores;
+import io.millrace.objectstore.ObjectStores;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

@@ -1,9 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.admin.AdminApi;
-import io.millrace.api.admin.ClusterAdminApi;
-import io.millrace.api.admin.StalledWriteApi;
 import io.millrace.protocol.v1.AdminServicePowerApi;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
@@ -52,6 +49,9 @@ import io.millrace.protocol.v1.UnregisterBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerResponse;
 import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import io.millrace.protocol.v1.UpgradeFeaturesResponse;
+import io.millrace.requests.admin.AdminApi;
+import io.millrace.requests.admin.ClusterAdminApi;
+import io.millrace.requests.admin.StalledWriteApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link AdminApi} and {@link ClusterAdminApi}. */

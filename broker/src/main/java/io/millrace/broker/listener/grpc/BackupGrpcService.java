@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.Apis;
 import io.millrace.protocol.v1.BackupServicePowerApi;
 import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;
@@ -14,6 +13,7 @@ import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.ShareGroupBackup;
 import io.millrace.protocol.v1.UserBackup;
+import io.millrace.requests.Apis;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@code backup.proto}. */

@@ -3,7 +3,7 @@ package io.millrace.broker.listener.grpc;
 import akka.grpc.javadsl.Metadata;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
-import io.millrace.api.request.RequestContext;
+import io.millrace.requests.request.RequestContext;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;

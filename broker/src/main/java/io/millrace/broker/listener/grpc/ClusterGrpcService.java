@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.admin.ClusterApi;
 import io.millrace.protocol.v1.ClusterServicePowerApi;
 import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.protocol.v1.GetHealthResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
+import io.millrace.requests.admin.ClusterApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link ClusterApi}. */

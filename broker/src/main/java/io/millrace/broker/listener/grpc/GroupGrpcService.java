@@ -3,8 +3,6 @@ package io.millrace.broker.listener.grpc;
 import akka.NotUsed;
 import akka.grpc.javadsl.Metadata;
 import akka.stream.javadsl.Source;
-import io.millrace.api.consume.ConsumeApi;
-import io.millrace.api.group.GroupApi;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.ConsumeRequest;
@@ -24,6 +22,8 @@ import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListGroupsResponse;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
+import io.millrace.requests.consume.ConsumeApi;
+import io.millrace.requests.group.GroupApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link GroupApi} and {@link ConsumeApi}. */

@@ -10,10 +10,10 @@ import com.google.protobuf.Any;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status;
-import io.millrace.api.request.ExceptionMapper;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.ErrorDescription;
+import io.millrace.requests.request.ExceptionMapper;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 

@@ -5,13 +5,6 @@ import akka.grpc.javadsl.Metadata;
 import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
-import io.millrace.api.Apis;
-import io.millrace.api.fetch.FetchApi;
-import io.millrace.api.fetch.ReadContext;
-import io.millrace.api.memory.OutboundResponse;
-import io.millrace.api.memory.ResponseBacklog;
-import io.millrace.api.produce.ProduceApi;
-import io.millrace.api.produce.WriteContext;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -28,6 +21,13 @@ import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.SubscribeRequest;
 import io.millrace.protocol.v1.SubscribeResponse;
+import io.millrace.requests.Apis;
+import io.millrace.requests.fetch.FetchApi;
+import io.millrace.requests.fetch.ReadContext;
+import io.millrace.requests.memory.OutboundResponse;
+import io.millrace.requests.memory.ResponseBacklog;
+import io.millrace.requests.produce.ProduceApi;
+import io.millrace.requests.produce.WriteContext;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link ProduceApi} and {@link FetchApi}. */

@@ -3,7 +3,6 @@ package io.millrace.broker.listener.grpc;
 import akka.NotUsed;
 import akka.grpc.javadsl.Metadata;
 import akka.stream.javadsl.Source;
-import io.millrace.api.share.QueueApis;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterShareGroupResponse;
 import io.millrace.protocol.v1.DeadLetter;
@@ -27,6 +26,7 @@ import io.millrace.protocol.v1.RedriveDeadLettersResponse;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
 import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.requests.share.QueueApis;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link QueueApis}. */

@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.route.RouteApi;
 import io.millrace.protocol.v1.CreateRouteRequest;
 import io.millrace.protocol.v1.ListRoutesRequest;
 import io.millrace.protocol.v1.ListRoutesResponse;
 import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.RouteRequest;
 import io.millrace.protocol.v1.RouteServicePowerApi;
+import io.millrace.requests.route.RouteApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link RouteApi}. */

@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.scheduler.SchedulerApi;
 import io.millrace.protocol.v1.CancelScheduledMessageRequest;
 import io.millrace.protocol.v1.CommitMessageRequest;
 import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
@@ -14,6 +13,7 @@ import io.millrace.protocol.v1.ScheduleMessagesRequest;
 import io.millrace.protocol.v1.ScheduleMessagesResponse;
 import io.millrace.protocol.v1.ScheduledMessage;
 import io.millrace.protocol.v1.SchedulerServicePowerApi;
+import io.millrace.requests.scheduler.SchedulerApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link SchedulerApi}. */

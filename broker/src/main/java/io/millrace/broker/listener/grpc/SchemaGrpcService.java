@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.schema.SchemaApi;
 import io.millrace.protocol.v1.AlterSchemaConfigRequest;
 import io.millrace.protocol.v1.CheckSchemaRequest;
 import io.millrace.protocol.v1.CheckSchemaResponse;
@@ -18,6 +17,7 @@ import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.SchemaConfigResponse;
 import io.millrace.protocol.v1.SchemaServicePowerApi;
 import io.millrace.protocol.v1.SubjectVersion;
+import io.millrace.requests.schema.SchemaApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link SchemaApi}. */

@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.security.SecurityApi;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterQuotaResponse;
 import io.millrace.protocol.v1.AlterUserRequest;
@@ -31,6 +30,7 @@ import io.millrace.protocol.v1.RevokeCertificateResponse;
 import io.millrace.protocol.v1.SecurityServicePowerApi;
 import io.millrace.protocol.v1.UnrevokeCertificateRequest;
 import io.millrace.protocol.v1.UnrevokeCertificateResponse;
+import io.millrace.requests.security.SecurityApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link SecurityApi}. */

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.trace.TraceApi;
 import io.millrace.protocol.v1.ListShareMessagesRequest;
 import io.millrace.protocol.v1.ListShareMessagesResponse;
 import io.millrace.protocol.v1.MessageTrace;
 import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.protocol.v1.TraceServicePowerApi;
+import io.millrace.requests.trace.TraceApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link TraceApi}. */

@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.api.transaction.TransactionApi;
 import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.BeginTransactionResponse;
 import io.millrace.protocol.v1.DescribeTransactionRequest;
@@ -12,6 +11,7 @@ import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.ListTransactionsResponse;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionServicePowerApi;
+import io.millrace.requests.transaction.TransactionApi;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link TransactionApi}. */

@@ -3,9 +3,9 @@ package io.millrace.broker.listener.http;
 import static io.millrace.broker.listener.http.HttpEndpoint.asyncJson;
 import static io.millrace.broker.listener.http.HttpEndpoint.json;
 
-import io.millrace.api.inspection.InspectionApi;
-import io.millrace.api.inspection.Views;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.inspection.InspectionApi;
+import io.millrace.requests.inspection.Views;
 import java.util.List;
 
 /** The read-only endpoints about the cluster that have no RPC. */

@@ -5,7 +5,7 @@ import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.Uri;
 import com.google.protobuf.Descriptors.MethodDescriptor;
-import io.millrace.api.request.RequestContext;
+import io.millrace.requests.request.RequestContext;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

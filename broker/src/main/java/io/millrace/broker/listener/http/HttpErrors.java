@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.http;
 
 import com.google.rpc.Code;
-import io.millrace.api.request.ExceptionMapper;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ErrorDescription;
+import io.millrace.requests.request.ExceptionMapper;
 import java.util.Map;
 
 /**

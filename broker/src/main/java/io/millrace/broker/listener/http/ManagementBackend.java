@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.http;
 
 import akka.actor.setup.Setup;
-import io.millrace.api.Apis;
-import io.millrace.api.health.Readiness;
+import io.millrace.requests.Apis;
+import io.millrace.requests.health.Readiness;
 import org.jspecify.annotations.Nullable;
 
 /**

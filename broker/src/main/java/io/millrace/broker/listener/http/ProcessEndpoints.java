@@ -2,11 +2,11 @@ package io.millrace.broker.listener.http;
 
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpResponse;
-import io.millrace.api.Apis;
-import io.millrace.api.inspection.Views;
-import io.millrace.api.request.AccessControl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.requests.Apis;
+import io.millrace.requests.inspection.Views;
+import io.millrace.requests.request.AccessControl;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -2,13 +2,6 @@ package io.millrace.broker.listener.http;
 
 import static io.millrace.broker.listener.http.Transcoder.rpc;
 
-import io.millrace.api.Apis;
-import io.millrace.api.admin.AdminApi;
-import io.millrace.api.admin.ClusterAdminApi;
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.security.SecurityApi;
-import io.millrace.api.share.QueueApis;
-import io.millrace.api.trace.TraceApi;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AdminServiceGrpc;
@@ -21,6 +14,13 @@ import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.requests.Apis;
+import io.millrace.requests.admin.AdminApi;
+import io.millrace.requests.admin.ClusterAdminApi;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.security.SecurityApi;
+import io.millrace.requests.share.QueueApis;
+import io.millrace.requests.trace.TraceApi;
 import java.util.List;
 import java.util.function.Consumer;
 

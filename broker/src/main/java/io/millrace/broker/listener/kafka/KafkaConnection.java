@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.sasl.KafkaAuthenticator;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
@@ -12,6 +11,7 @@ import io.millrace.common.net.FrameRejectedException;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.record.RecordLimits;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.api.metrics.KafkaApiMeters;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
@@ -14,6 +13,7 @@ import io.millrace.common.net.ClientText;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.metrics.KafkaApiMeters;
 import io.millrace.shaded.kafka.common.message.DescribeUserScramCredentialsRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;

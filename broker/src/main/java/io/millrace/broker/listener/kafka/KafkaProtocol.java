@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.api.Apis;
-import io.millrace.api.metrics.ClientPortMeters;
 import io.millrace.broker.listener.kafka.admin.AdminHandlers;
 import io.millrace.broker.listener.kafka.group.ConsumerGroupHandlers;
 import io.millrace.broker.listener.kafka.group.GroupHandlers;
@@ -16,6 +14,8 @@ import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.OpenConnections;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.protocol.record.RecordLimits;
+import io.millrace.requests.Apis;
+import io.millrace.requests.metrics.ClientPortMeters;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;

@@ -1,11 +1,11 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.api.metrics.KafkaApiMeters;
-import io.millrace.api.request.ExceptionMapper;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.node.security.authentication.Authenticator;
+import io.millrace.requests.metrics.KafkaApiMeters;
+import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import java.util.function.Function;
 

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.nativeprotocol;
 
-import io.millrace.api.Apis;
-import io.millrace.api.fetch.ReadContext;
-import io.millrace.api.produce.WriteContext;
-import io.millrace.api.request.RequestContext;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
+import io.millrace.requests.Apis;
+import io.millrace.requests.fetch.ReadContext;
+import io.millrace.requests.produce.WriteContext;
+import io.millrace.requests.request.RequestContext;
 import java.util.Optional;
 
 /** The adapter from the native protocol to the broker's API. */

@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.nativeprotocol;
 
-import io.millrace.api.request.ClusterIdCheck;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionAuthenticator;
@@ -21,6 +19,8 @@ import io.millrace.protocol.NativeHandshake;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.v1.NativeHandshakeRequest;
 import io.millrace.protocol.v1.NativeHandshakeResponse;
+import io.millrace.requests.request.ClusterIdCheck;
+import io.millrace.requests.request.RequestContext;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;

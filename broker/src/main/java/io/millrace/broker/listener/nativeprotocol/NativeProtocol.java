@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.nativeprotocol;
 
-import io.millrace.api.Apis;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.OpenConnections;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.protocol.NativeHandshake;
+import io.millrace.requests.Apis;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

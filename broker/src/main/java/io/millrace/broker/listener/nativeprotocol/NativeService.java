@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.nativeprotocol;
 
-import io.millrace.api.request.RequestContext;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
+import io.millrace.requests.request.RequestContext;
 import java.util.Optional;
 
 /** The operations behind the native protocol. Thread-safe. The methods run on an event loop, so they must not block. */

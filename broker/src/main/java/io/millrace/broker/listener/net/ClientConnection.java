@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.api.request.ConnectionId;
-import io.millrace.api.request.RequestContext;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.capacity.Owner;
@@ -12,6 +10,8 @@ import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.quota.ConnectionQuota;
 import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.protocol.security.Principal;
+import io.millrace.requests.request.ConnectionId;
+import io.millrace.requests.request.RequestContext;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.socket.DuplexChannel;

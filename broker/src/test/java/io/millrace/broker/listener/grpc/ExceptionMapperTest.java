@@ -8,7 +8,7 @@ import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import akka.japi.Function;
 import com.typesafe.config.ConfigFactory;
 import io.grpc.Status;
-import io.millrace.api.request.ExceptionMapper;
+import io.millrace.requests.request.ExceptionMapper;
 import java.util.concurrent.CancellationException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;

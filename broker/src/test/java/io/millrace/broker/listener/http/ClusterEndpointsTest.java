@@ -3,11 +3,11 @@ package io.millrace.broker.listener.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpEntity;
-import io.millrace.api.inspection.Views;
 import io.millrace.broker.OpenApi;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.node.routing.ActiveReassignment;
+import io.millrace.requests.inspection.Views;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;

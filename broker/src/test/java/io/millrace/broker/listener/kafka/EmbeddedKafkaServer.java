@@ -1,9 +1,6 @@
 package io.millrace.broker.listener.kafka;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import io.millrace.api.memory.ResponseMemoryPool;
-import io.millrace.api.metrics.KafkaApiMeters;
-import io.millrace.api.request.ExceptionMapper;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
@@ -13,6 +10,9 @@ import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.config.BrokerSettings.PortLimits;
 import io.millrace.node.security.authentication.Authenticator;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.metrics.KafkaApiMeters;
+import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.ApiMessage;
 import java.net.InetAddress;

@@ -1,8 +1,6 @@
 package io.millrace.broker.listener.nativeprotocol;
 
 import com.google.protobuf.MessageLite;
-import io.millrace.api.memory.OutboundResponse;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.broker.listener.net.FrameQueue;
@@ -13,6 +11,8 @@ import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.ProduceStreamResponse;
+import io.millrace.requests.memory.OutboundResponse;
+import io.millrace.requests.request.RequestContext;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;

@@ -3,8 +3,8 @@ package io.millrace.broker.listener.grpc.transport;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
-import io.millrace.api.request.RequestContext;
 import io.millrace.common.net.ReceiveMemoryPool;
+import io.millrace.requests.request.RequestContext;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 

@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.security.SecurityApi;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.security.Acl;
@@ -12,6 +10,8 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.CreateAclsRequest;
 import io.millrace.protocol.v1.CreateAclsResponse;
 import io.millrace.protocol.v1.ListAclsRequest;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.security.SecurityApi;
 import io.millrace.shaded.kafka.common.acl.AccessControlEntry;
 import io.millrace.shaded.kafka.common.acl.AccessControlEntryFilter;
 import io.millrace.shaded.kafka.common.acl.AclBinding;

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.requests.Apis;
 import io.millrace.shaded.kafka.common.message.AlterClientQuotasRequestData;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsRequestData;

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.admin.TopicSettingValue;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.controller.setting.Setting;
 import io.millrace.node.config.BrokerCatalog;
@@ -11,6 +10,7 @@ import io.millrace.node.config.NamedListener;
 import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.requests.admin.TopicSettingValue;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsSynonym;
 import io.millrace.shaded.kafka.common.protocol.Errors;

@@ -2,9 +2,6 @@ package io.millrace.broker.listener.kafka.admin;
 
 import static io.millrace.protocol.security.Operation.DESCRIBE_CONFIGS;
 
-import io.millrace.api.Apis;
-import io.millrace.api.admin.TopicSettingValue;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.controller.setting.Setting;
@@ -18,6 +15,9 @@ import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterTopicResponse;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.requests.Apis;
+import io.millrace.requests.admin.TopicSettingValue;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.clients.admin.AlterConfigOp.OpType;
 import io.millrace.shaded.kafka.common.config.ConfigResource;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.group.ConsumerGroupApi;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.controller.setting.SettingType;
 import io.millrace.controller.setting.TextType;
+import io.millrace.requests.group.ConsumerGroupApi;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;

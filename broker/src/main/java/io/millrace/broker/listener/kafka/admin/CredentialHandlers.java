@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.security.SecurityApi;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.security.ScramCredential;
 import io.millrace.protocol.security.ScramMechanism;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.security.SecurityApi;
 import io.millrace.shaded.kafka.common.message.AlterUserScramCredentialsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterUserScramCredentialsRequestData.ScramCredentialDeletion;
 import io.millrace.shaded.kafka.common.message.AlterUserScramCredentialsRequestData.ScramCredentialUpsertion;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.Collection;
 import java.util.HashSet;

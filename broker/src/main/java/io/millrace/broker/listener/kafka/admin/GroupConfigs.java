@@ -1,14 +1,14 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.Apis;
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.share.KafkaShareAdminApi;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.requests.Apis;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.share.KafkaShareAdminApi;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;

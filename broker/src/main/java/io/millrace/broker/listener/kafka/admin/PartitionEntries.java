@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.request.NamedPartition;
+import io.millrace.requests.request.NamedPartition;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;

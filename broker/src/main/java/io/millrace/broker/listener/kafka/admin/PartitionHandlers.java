@@ -1,10 +1,5 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.Apis;
-import io.millrace.api.admin.ClusterAdminApi;
-import io.millrace.api.inspection.InspectionApi;
-import io.millrace.api.request.NamedPartition;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
@@ -13,6 +8,11 @@ import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.Reassignment;
 import io.millrace.protocol.v1.ReassignmentPlan;
+import io.millrace.requests.Apis;
+import io.millrace.requests.admin.ClusterAdminApi;
+import io.millrace.requests.inspection.InspectionApi;
+import io.millrace.requests.request.NamedPartition;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.ElectionType;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsResponseData;

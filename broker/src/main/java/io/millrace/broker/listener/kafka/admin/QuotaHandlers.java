@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.security.SecurityApi;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
@@ -10,6 +8,8 @@ import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterQuotaResponse;
 import io.millrace.protocol.v1.ListQuotasRequest;
 import io.millrace.protocol.v1.QuotaListing;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.security.SecurityApi;
 import io.millrace.shaded.kafka.common.message.AlterClientQuotasRequestData;
 import io.millrace.shaded.kafka.common.message.AlterClientQuotasRequestData.OpData;
 import io.millrace.shaded.kafka.common.message.AlterClientQuotasResponseData;

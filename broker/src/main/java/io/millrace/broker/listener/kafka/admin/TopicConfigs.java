@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.admin.TopicSettingValue;
+import io.millrace.requests.admin.TopicSettingValue;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsSynonym;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;

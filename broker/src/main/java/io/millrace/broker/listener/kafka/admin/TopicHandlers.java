@@ -1,8 +1,5 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.api.Apis;
-import io.millrace.api.admin.TopicSettingValue;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
@@ -14,6 +11,9 @@ import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.Topic;
+import io.millrace.requests.Apis;
+import io.millrace.requests.admin.TopicSettingValue;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.CreatePartitionsRequestData;
 import io.millrace.shaded.kafka.common.message.CreatePartitionsRequestData.CreatePartitionsTopic;

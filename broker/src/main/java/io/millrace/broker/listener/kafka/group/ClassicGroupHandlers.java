@@ -6,7 +6,6 @@ import static io.millrace.broker.listener.kafka.group.GroupCalls.orEmpty;
 import static io.millrace.broker.listener.kafka.group.GroupCalls.orNull;
 
 import com.google.protobuf.ByteString;
-import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.coordinator.classic.ClassicCommand;
@@ -15,6 +14,7 @@ import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicMember;
 import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.requests.group.ClassicGroupApi;
 import io.millrace.shaded.kafka.common.message.HeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.HeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.JoinGroupRequestData;

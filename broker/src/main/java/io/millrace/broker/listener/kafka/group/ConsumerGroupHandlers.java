@@ -1,9 +1,5 @@
 package io.millrace.broker.listener.kafka.group;
 
-import io.millrace.api.Apis;
-import io.millrace.api.group.ConsumerGroupApi;
-import io.millrace.api.group.GroupRequestValidator;
-import io.millrace.api.request.AccessControl;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
@@ -11,6 +7,10 @@ import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.TopicPartitions;
+import io.millrace.requests.Apis;
+import io.millrace.requests.group.ConsumerGroupApi;
+import io.millrace.requests.group.GroupRequestValidator;
+import io.millrace.requests.request.AccessControl;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeRequestData;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeResponseData;

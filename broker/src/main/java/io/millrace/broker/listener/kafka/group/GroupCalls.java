@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka.group;
 
-import io.millrace.api.request.AccessControl;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.coordinator.classic.ClassicCommand;
@@ -9,6 +8,7 @@ import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.requests.request.AccessControl;
 import io.millrace.shaded.kafka.common.acl.AclOperation;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.protocol.Errors;

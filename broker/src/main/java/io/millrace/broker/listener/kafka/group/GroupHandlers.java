@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.group;
 
-import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.requests.Apis;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.FindCoordinatorRequestData;

@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.api.fetch.FetchSession;
-import io.millrace.api.fetch.LeaderReadApi;
-import io.millrace.api.fetch.LeaderReadApi.PartitionRecords;
-import io.millrace.api.fetch.LeaderReadApi.Source;
 import io.millrace.broker.listener.kafka.request.ConnectionState;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.fetch.FetchSession;
+import io.millrace.requests.fetch.LeaderReadApi;
+import io.millrace.requests.fetch.LeaderReadApi.PartitionRecords;
+import io.millrace.requests.fetch.LeaderReadApi.Source;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.FetchRequestData;
 import io.millrace.shaded.kafka.common.message.FetchRequestData.FetchPartition;

@@ -1,9 +1,5 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.api.Apis;
-import io.millrace.api.metadata.MetadataApi;
-import io.millrace.api.metadata.MetadataApi.CurrentLeader;
-import io.millrace.api.metadata.MetadataApi.TopicInfo;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
@@ -11,6 +7,10 @@ import io.millrace.node.error.ApiException;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.requests.Apis;
+import io.millrace.requests.metadata.MetadataApi;
+import io.millrace.requests.metadata.MetadataApi.CurrentLeader;
+import io.millrace.requests.metadata.MetadataApi.TopicInfo;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.acl.AclOperation;
 import io.millrace.shaded.kafka.common.message.DescribeClusterRequestData;

@@ -1,14 +1,14 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.api.fetch.LeaderReadApi;
-import io.millrace.api.fetch.LeaderReadApi.Found;
-import io.millrace.api.fetch.LeaderReadApi.Lookup;
-import io.millrace.api.fetch.LeaderReadApi.Search;
-import io.millrace.api.fetch.LeaderReadApi.Source;
-import io.millrace.api.request.NamedPartition;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.fetch.LeaderReadApi;
+import io.millrace.requests.fetch.LeaderReadApi.Found;
+import io.millrace.requests.fetch.LeaderReadApi.Lookup;
+import io.millrace.requests.fetch.LeaderReadApi.Search;
+import io.millrace.requests.fetch.LeaderReadApi.Source;
+import io.millrace.requests.request.NamedPartition;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData.ListOffsetsPartition;
 import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData.ListOffsetsTopic;

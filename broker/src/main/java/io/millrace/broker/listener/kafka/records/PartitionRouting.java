@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.api.fetch.LeaderReadApi;
-import io.millrace.api.metadata.MetadataApi;
-import io.millrace.api.metadata.MetadataApi.CurrentLeader;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.fetch.LeaderReadApi;
+import io.millrace.requests.metadata.MetadataApi;
+import io.millrace.requests.metadata.MetadataApi.CurrentLeader;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.OptionalLong;

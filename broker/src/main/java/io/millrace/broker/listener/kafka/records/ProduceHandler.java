@@ -1,11 +1,5 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.api.fetch.LeaderReadApi;
-import io.millrace.api.metadata.MetadataApi;
-import io.millrace.api.produce.ProduceApi;
-import io.millrace.api.produce.ProduceValidator;
-import io.millrace.api.produce.TransactionalWrite;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
@@ -14,6 +8,12 @@ import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.requests.fetch.LeaderReadApi;
+import io.millrace.requests.metadata.MetadataApi;
+import io.millrace.requests.produce.ProduceApi;
+import io.millrace.requests.produce.ProduceValidator;
+import io.millrace.requests.produce.TransactionalWrite;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData.PartitionProduceData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData.TopicProduceData;

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.requests.Apis;
 import io.millrace.shaded.kafka.common.message.DescribeClusterRequestData;
 import io.millrace.shaded.kafka.common.message.FetchRequestData;
 import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData;

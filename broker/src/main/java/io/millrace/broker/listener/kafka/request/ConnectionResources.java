@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.api.fetch.ReadContext;
-import io.millrace.api.memory.ResponseMemoryPool;
-import io.millrace.api.produce.WriteContext;
-import io.millrace.api.request.RequestContext;
+import io.millrace.requests.fetch.ReadContext;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.produce.WriteContext;
+import io.millrace.requests.request.RequestContext;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.api.request.RequestContext;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.request.RequestContext;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

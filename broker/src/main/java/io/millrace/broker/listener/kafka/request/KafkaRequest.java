@@ -1,10 +1,10 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.api.fetch.ReadContext;
-import io.millrace.api.memory.ResponseMemoryPool;
-import io.millrace.api.produce.WriteContext;
-import io.millrace.api.request.RequestContext;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.fetch.ReadContext;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.produce.WriteContext;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.message.RequestHeaderData;
 import java.net.InetSocketAddress;
 import java.util.Objects;

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.api.request.ExceptionMapper;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
@@ -12,6 +11,7 @@ import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.protocol.security.ListenerSecurity;
+import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.shaded.kafka.common.message.SaslAuthenticateRequestData;
 import io.millrace.shaded.kafka.common.message.SaslAuthenticateResponseData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeRequestData;

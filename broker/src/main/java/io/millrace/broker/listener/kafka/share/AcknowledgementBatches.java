@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.share.SharedPartition;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.Settlement;
+import io.millrace.requests.share.SharedPartition;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashMap;

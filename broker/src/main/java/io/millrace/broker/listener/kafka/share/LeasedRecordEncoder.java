@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.share.Delivery;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.BatchStamp;
@@ -8,6 +7,7 @@ import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.requests.share.Delivery;
 import io.millrace.shaded.kafka.common.message.ShareFetchResponseData.AcquiredRecords;
 import io.millrace.shaded.kafka.common.message.ShareFetchResponseData.PartitionData;
 import java.nio.ByteBuffer;

@@ -1,10 +1,5 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.Apis;
-import io.millrace.api.metadata.MetadataApi;
-import io.millrace.api.request.NamedPartition;
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.share.KafkaShareAdminApi;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
@@ -14,6 +9,11 @@ import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.requests.Apis;
+import io.millrace.requests.metadata.MetadataApi;
+import io.millrace.requests.request.NamedPartition;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.share.KafkaShareAdminApi;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData.DescribeShareGroupOffsetsRequestGroup;

@@ -1,17 +1,17 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.Apis;
-import io.millrace.api.memory.ResponseMemoryPool;
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.share.AcquireLimits;
-import io.millrace.api.share.Delivery;
-import io.millrace.api.share.ShareSubscriber;
-import io.millrace.api.share.SharedPartition;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.Settlement;
+import io.millrace.requests.Apis;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.share.AcquireLimits;
+import io.millrace.requests.share.Delivery;
+import io.millrace.requests.share.ShareSubscriber;
+import io.millrace.requests.share.SharedPartition;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.message.ShareAcknowledgeRequestData;

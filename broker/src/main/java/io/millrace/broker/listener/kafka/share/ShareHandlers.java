@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.requests.Apis;
 import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.DeleteShareGroupOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData;

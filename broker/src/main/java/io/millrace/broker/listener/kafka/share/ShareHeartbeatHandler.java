@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.Apis;
-import io.millrace.api.share.ShareSubscriber;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.Apis;
+import io.millrace.requests.share.ShareSubscriber;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData.Assignment;

@@ -1,9 +1,5 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.Apis;
-import io.millrace.api.request.AccessControl;
-import io.millrace.api.share.ShareOffsetsApi;
-import io.millrace.api.share.ShareOffsetsApi.ResettableTopic;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
@@ -12,6 +8,10 @@ import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.requests.Apis;
+import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.share.ShareOffsetsApi;
+import io.millrace.requests.share.ShareOffsetsApi.ResettableTopic;
 import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsResponseData;
 import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsResponseData.AlterShareGroupOffsetsResponsePartition;

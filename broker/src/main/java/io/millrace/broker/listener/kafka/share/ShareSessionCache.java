@@ -1,10 +1,10 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.api.request.RequestContext;
-import io.millrace.api.share.ShareApi;
-import io.millrace.api.share.ShareSubscriber;
 import io.millrace.broker.listener.kafka.request.ConnectionState;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.share.ShareApi;
+import io.millrace.requests.share.ShareSubscriber;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -2,15 +2,15 @@ package io.millrace.broker.listener.kafka.transaction;
 
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 
-import io.millrace.api.produce.ProduceApi;
-import io.millrace.api.request.NamedPartition;
-import io.millrace.api.transaction.TransactionApi;
-import io.millrace.api.transaction.TransactionalProducer;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.InitProducerRequest;
+import io.millrace.requests.produce.ProduceApi;
+import io.millrace.requests.request.NamedPartition;
+import io.millrace.requests.transaction.TransactionApi;
+import io.millrace.requests.transaction.TransactionalProducer;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnRequestData;
 import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnResponseData;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.transaction;
 
-import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.requests.Apis;
 import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnRequestData;
 import io.millrace.shaded.kafka.common.message.AddPartitionsToTxnRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeProducersRequestData;

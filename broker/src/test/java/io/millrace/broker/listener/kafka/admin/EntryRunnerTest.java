@@ -2,14 +2,14 @@ package io.millrace.broker.listener.kafka.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.api.memory.ResponseMemoryPool;
-import io.millrace.api.request.ConnectionId;
-import io.millrace.api.request.ExceptionMapper;
-import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.request.ConnectionId;
+import io.millrace.requests.request.ExceptionMapper;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.message.RequestHeaderData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.ArrayDeque;

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.millrace.api.security.SecurityApi;
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.protocol.security.Acl;
@@ -15,6 +14,7 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.CreateAclsRequest;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.requests.security.SecurityApi;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterConfigsResponseData;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsRequestData;

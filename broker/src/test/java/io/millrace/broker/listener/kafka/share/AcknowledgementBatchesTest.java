@@ -3,8 +3,8 @@ package io.millrace.broker.listener.kafka.share;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.millrace.api.share.SharedPartition;
 import io.millrace.protocol.v1.Settlement;
+import io.millrace.requests.share.SharedPartition;
 import io.millrace.shaded.kafka.common.Uuid;
 import java.util.List;
 import java.util.stream.IntStream;

@@ -1,7 +1,0 @@
-/**
- * The memory budgets for complete requests and for responses. Partly received bytes are charged by the listeners.
- */
-@NullMarked
-package io.millrace.api.memory;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,7 +1,0 @@
-/**
- * The lookup of topics, leaders and high watermarks for the operations, and their conversion to response messages.
- */
-@NullMarked
-package io.millrace.api.metadata;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,7 +1,0 @@
-/**
- * The write path. Start with {@code ProduceApi}. All record validation happens in {@code ProduceValidator}.
- */
-@NullMarked
-package io.millrace.api.produce;
-
-import org.jspecify.annotations.NullMarked;

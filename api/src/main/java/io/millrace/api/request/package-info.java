@@ -1,7 +1,0 @@
-/**
- * What all operations share: the context of the caller, parsing, timeouts, access checks and error descriptions.
- */
-@NullMarked
-package io.millrace.api.request;
-
-import org.jspecify.annotations.NullMarked;

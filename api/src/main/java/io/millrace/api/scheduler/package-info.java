@@ -1,2 +1,0 @@
-/** The operations on delayed messages and half messages: authorization, validation, quotas and responses. */
-package io.millrace.api.scheduler;

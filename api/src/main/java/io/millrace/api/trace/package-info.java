@@ -1,8 +1,0 @@
-/**
- * The operations that report where a message is. They only read partitions and the state of coordinators. Start at
- * {@link io.millrace.api.trace.TraceApi}.
- */
-@NullMarked
-package io.millrace.api.trace;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** OpenTelemetry spans for writes, which continue the traces in record headers and are exported by OTLP. */
-@NullMarked
-package io.millrace.api.tracing;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,497 @@
+package io.millrace.requests.admin;
+
+import io.millrace.controller.metadata.ListEdits;
+import io.millrace.controller.metadata.TieringRules;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.replicas.BrokerTiering;
+import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.LeaderView;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.api.RemoteStatus;
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.AlterTopicResponse;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.CreateTopicResponse;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteRecordsResponse;
+import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.protocol.v1.DeleteTopicResponse;
+import io.millrace.protocol.v1.DescribeTopicRequest;
+import io.millrace.protocol.v1.DescribeTopicResponse;
+import io.millrace.protocol.v1.ListTopicsRequest;
+import io.millrace.protocol.v1.ListTopicsResponse;
+import io.millrace.protocol.v1.Partition;
+import io.millrace.protocol.v1.PartitionReplicas;
+import io.millrace.protocol.v1.PartitionState;
+import io.millrace.protocol.v1.RestoreTopicRequest;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.Topic;
+import io.millrace.requests.metadata.MetadataConversions;
+import io.millrace.requests.metadata.TopicLookup;
+import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.request.RequestTimeouts;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/**
+ * The operations that administer topics.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A request to
+ * the controller can fail with {@code CONTROLLER_UNAVAILABLE}, or with {@code OUTCOME_UNKNOWN} if the change may have
+ * been applied. If the caller has no deadline, such a request times out after 30 seconds.
+ */
+public final class AdminApi {
+    static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    /** The partition count or replication factor that selects the default, as in Kafka. */
+    private static final int USE_DEFAULT = -1;
+
+    private static final int AUTO_CREATE_LEADER_WAIT_MILLIS = 2_000;
+    private static final Duration DESCRIBE_TIMEOUT_MAX = Duration.ofSeconds(3);
+
+    private final AccessControl access;
+    private final TopicLookup topics;
+    private final ControllerClient controllerClient;
+    private final LeaderView leaders;
+    private final InspectionService inspection;
+    private final RequestTimeouts timeouts;
+    private final LiveSettings settings;
+    private final RecordDeletion recordDeletion;
+    private final BrokerTiering tiering;
+    private final TopicAutoCreator autoCreator;
+    private final PartitionShares partitionShares = new PartitionShares();
+
+    public AdminApi(
+            AccessControl access,
+            TopicLookup topics,
+            ControllerClient controllerClient,
+            LeaderView leaders,
+            InspectionService inspection,
+            RequestTimeouts timeouts,
+            LiveSettings settings,
+            BrokerTiering tiering,
+            RecordDeletion recordDeletion) {
+        this.tiering = tiering;
+        this.recordDeletion = recordDeletion;
+        this.autoCreator =
+                new TopicAutoCreator(access, () -> settings.get().autoCreateTopics(), this::createWithDefaults);
+        this.access = access;
+        this.settings = settings;
+        this.topics = topics;
+        this.controllerClient = controllerClient;
+        this.leaders = leaders;
+        this.inspection = inspection;
+        this.timeouts = timeouts;
+    }
+
+    /** Creates a topic. See {@link #createTopic(CreateTopicRequest, boolean, RequestContext)}. */
+    public CompletionStage<CreateTopicResponse> createTopic(CreateTopicRequest request, RequestContext context) {
+        return createTopic(request, false, context);
+    }
+
+    /**
+     * Creates a topic and waits for its leaders, or in a dry run returns the topic that would be created. The call
+     * still succeeds if that wait expires. Requires {@code CREATE} on the topic.
+     *
+     * <p>Fails with {@code INVALID_TOPIC_NAME}, {@code TOPIC_ALREADY_EXISTS}, {@code INVALID_PARTITIONS},
+     * {@code INVALID_REPLICATION_FACTOR}, {@code INVALID_REQUEST} for invalid settings or an invalid assignment, or
+     * {@code POLICY_VIOLATION} if the partitions exceed the caller's fair share.
+     */
+    public CompletionStage<CreateTopicResponse> createTopic(
+            CreateTopicRequest request, boolean dryRun, RequestContext context) {
+        Resource topic = Resource.topic(request.getName());
+        access.require(context, Operation.CREATE, topic);
+        refuseRestoreSource(request.getSettingsMap());
+        return dryRun
+                ? create(request, true, context)
+                : access.audited(
+                        context,
+                        topic,
+                        "create-topic",
+                        AuditDetails.of(request),
+                        () -> create(request, false, context));
+    }
+
+    /**
+     * Creates a topic from the records that another cluster has uploaded to the object store. Requires a super user,
+     * because it gives access to the records of any cluster in the store.
+     *
+     * <p>Fails like {@link #createTopic(CreateTopicRequest, boolean, RequestContext)}, with {@code INVALID_REQUEST} if
+     * the source is missing, ambiguous or unreadable, or with {@code OVERLOADED} if too many restores are in progress.
+     */
+    public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, RequestContext context) {
+        return access.asSuperUser(context, "restore-topic", AuditDetails.of(request), () -> {
+            var unused = topics.metadata(); // Fails until the cluster id is known.
+            refuseRestoreSource(request.getSettingsMap());
+            return tiering.findRestoreSource(request.getSourceUrl(), request.getSourceTopic())
+                    .thenCompose(source -> {
+                        RestorePlan plan = new RestorePlan(request, source);
+                        CreateTopicRequest creation = plan.creation();
+                        return create(creation, creation.getSettingsMap(), false, context)
+                                .thenApply(CreateTopicResponse::getTopic)
+                                .thenCompose(topic -> finishRestore(plan, topic));
+                    });
+        });
+    }
+
+    /** The caller may delete the source as soon as it has the response, even if no partition has a leader yet. */
+    private CompletionStage<RestoreTopicResponse> finishRestore(RestorePlan plan, Topic topic) {
+        return tiering.recordSource(
+                        topic.getName(),
+                        topic.getId(),
+                        UUID.fromString(topic.getUuid()),
+                        plan.source().directory())
+                .thenApply(recorded -> plan.response(topic, recorded, System.currentTimeMillis()));
+    }
+
+    private CompletionStage<CreateTopicResponse> create(
+            CreateTopicRequest request, boolean dryRun, RequestContext context) {
+        return create(request, settings.get().topicDefaults().applyTo(request.getSettingsMap()), dryRun, context);
+    }
+
+    private CompletionStage<CreateTopicResponse> create(
+            CreateTopicRequest request, Map<String, String> overrides, boolean dryRun, RequestContext context) {
+        Optional<String> problem = TopicName.validationErrorForCreate(request.getName());
+        if (problem.isPresent()) {
+            throw new ApiError.InvalidTopicName(request.getName(), problem.get()).asException();
+        }
+        checkMessageBytes(request.getName(), request.getSettingsMap());
+        Duration timeout = timeout(context);
+        return awaitLeaders(
+                        timeout,
+                        dryRun
+                                ? Duration.ZERO
+                                : request.hasLeaderWaitMillis() ? millis(request.getLeaderWaitMillis()) : timeout,
+                        controllerClient.create(
+                                request.getName(),
+                                partitionCount(request),
+                                request.getReplicationFactor() == USE_DEFAULT ? 0 : request.getReplicationFactor(),
+                                assignment(request.getAssignmentList()),
+                                overrides,
+                                partitionShares.allowance(
+                                        topics::metadata,
+                                        request.getName(),
+                                        partitionCount(request),
+                                        access.owner(context)),
+                                dryRun,
+                                timeout))
+                .thenApply(topic ->
+                        CreateTopicResponse.newBuilder().setTopic(topic).build());
+    }
+
+    /** The setting gives access to any data in the object store. The controller refuses changes to it. */
+    private static void refuseRestoreSource(Map<String, String> requested) {
+        String name = TopicSettingValue.RESTORE_SOURCE;
+        if (requested.containsKey(name)) {
+            throw new ApiError.InvalidRequest("settings", name + " is set only by 'millrace topic restore'. Omit it")
+                    .asException();
+        }
+    }
+
+    private int partitionCount(CreateTopicRequest request) {
+        if (request.getPartitions() != USE_DEFAULT) {
+            return request.getPartitions();
+        }
+        return request.getAssignmentCount() > 0
+                ? request.getAssignmentCount()
+                : settings.get().defaultPartitions();
+    }
+
+    /**
+     * Creates a missing topic with the defaults, if the setting {@code auto-create-topics} is on. Completes with true
+     * if the topic now exists, after a short wait for its leaders, and with false if the setting is off or the name is
+     * internal. If another broker has just created the topic, this broker's metadata may not show it yet.
+     *
+     * <p>Requires {@code CREATE} on the topic. Fails with {@code OVERLOADED} if too many creations are in progress, and
+     * otherwise like {@link #createTopic(CreateTopicRequest, boolean, RequestContext)}, except that an existing topic
+     * is not an error.
+     */
+    public CompletionStage<Boolean> autoCreate(String topic, RequestContext context) {
+        return autoCreator.autoCreate(topic, context);
+    }
+
+    private CompletionStage<?> createWithDefaults(String topic, RequestContext context) {
+        return create(
+                CreateTopicRequest.newBuilder()
+                        .setName(topic)
+                        .setPartitions(USE_DEFAULT)
+                        .setLeaderWaitMillis(AUTO_CREATE_LEADER_WAIT_MILLIS)
+                        .build(),
+                false,
+                context);
+    }
+
+    /**
+     * Deletes a partition's records before an offset, and returns the new log start offset. Requires {@code DELETE} on
+     * the topic.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code OFFSET_OUT_OF_RANGE},
+     * {@code INVALID_REQUEST} for an internal topic, or {@code POLICY_VIOLATION} if the topic's {@code cleanup.policy}
+     * is only {@code compact}. The request to the leader can fail with {@code NO_LEADER}, {@code REPLICA_FAILED},
+     * {@code OVERLOADED}, {@code REQUEST_TIMED_OUT} or {@code OUTCOME_UNKNOWN}.
+     */
+    public CompletionStage<DeleteRecordsResponse> deleteRecords(DeleteRecordsRequest request, RequestContext context) {
+        return recordDeletion.deleteRecords(request, context);
+    }
+
+    /**
+     * Returns all settings of a topic, including the defaults. Requires {@code DESCRIBE_CONFIGS} on the topic. Fails
+     * with {@code UNKNOWN_TOPIC}.
+     */
+    public List<TopicSettingValue> describeTopicSettings(String topic, RequestContext context) {
+        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.topic(topic));
+        return TopicSettingValue.allOf(topics.topic(topic).settings(), settings.get());
+    }
+
+    /** Alters a topic. See {@link #alterTopic(AlterTopicRequest, Map, Map, boolean, RequestContext)}. */
+    public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, RequestContext context) {
+        return alterTopic(request, Map.of(), Map.of(), false, context);
+    }
+
+    /**
+     * Changes a topic's settings, adds partitions, or does both atomically. A dry run returns the topic as it would be.
+     * A change of settings requires {@code ALTER_CONFIGS} on the topic, and any other request requires {@code ALTER}.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code INVALID_PARTITIONS}, {@code INVALID_REPLICATION_FACTOR} if too few
+     * brokers are available for new partitions, or {@code POLICY_VIOLATION} if the partitions exceed the caller's fair
+     * share. Invalid settings, an invalid assignment, a lower partition count and an internal topic cause
+     * {@code INVALID_REQUEST}.
+     *
+     * @param append comma-separated elements to add to list settings
+     * @param subtract comma-separated elements to remove from list settings
+     */
+    public CompletionStage<AlterTopicResponse> alterTopic(
+            AlterTopicRequest request,
+            Map<String, String> append,
+            Map<String, String> subtract,
+            boolean dryRun,
+            RequestContext context) {
+        ListEdits edits = new ListEdits(append, subtract);
+        Resource topic = Resource.topic(request.getName());
+        boolean altersSettings =
+                request.getSettingsCount() > 0 || request.getResetSettingsCount() > 0 || !edits.equals(ListEdits.NONE);
+        if (altersSettings) {
+            access.require(context, Operation.ALTER_CONFIGS, topic);
+        }
+        if (!altersSettings || request.getPartitions() != 0 || request.getAssignmentCount() > 0) {
+            access.require(context, Operation.ALTER, topic);
+        }
+        return dryRun
+                ? alter(request, edits, true, context)
+                : access.audited(
+                        context,
+                        topic,
+                        "alter-topic",
+                        AuditDetails.of(request, edits),
+                        () -> alter(request, edits, false, context));
+    }
+
+    private CompletionStage<AlterTopicResponse> alter(
+            AlterTopicRequest request, ListEdits edits, boolean dryRun, RequestContext context) {
+        if (TopicName.isInternal(request.getName())) {
+            throw new ApiError.InvalidRequest("name", "internal topics cannot be altered").asException();
+        }
+        int featureLevel = topics.uncheckedMetadata().featureLevel();
+        checkMessageBytes(request.getName(), request.getSettingsMap());
+        Duration timeout = timeout(context);
+        return awaitLeaders(
+                        timeout,
+                        dryRun
+                                ? Duration.ZERO
+                                : request.hasLeaderWaitMillis() ? millis(request.getLeaderWaitMillis()) : timeout,
+                        controllerClient.alter(
+                                request.getName(),
+                                request.getSettingsMap(),
+                                // Kafka's AlterConfigs resets every name, and the controller may run an older release.
+                                request.getResetSettingsList().stream()
+                                        .filter(name -> !TieringRules.isTooNew(name, featureLevel))
+                                        .toList(),
+                                edits,
+                                request.getPartitions(),
+                                assignment(request.getAssignmentList()),
+                                partitionShares.allowance(
+                                        topics::metadata,
+                                        request.getName(),
+                                        request.getPartitions(),
+                                        access.owner(context)),
+                                dryRun,
+                                timeout))
+                .thenApply(
+                        topic -> AlterTopicResponse.newBuilder().setTopic(topic).build());
+    }
+
+    /** Refuses a limit that this broker cannot honour. A stored one may be repeated, as Kafka's AlterConfigs does. */
+    private void checkMessageBytes(String topic, Map<String, String> wanted) {
+        String name = "max.message.bytes";
+        String value = wanted.getOrDefault(name, "").strip();
+        int ceiling = settings.get().topicMessageBytesMax();
+        if (value.matches("\\+?[0-9]{1,18}")
+                && Long.parseLong(value) > ceiling
+                && topics.metadata()
+                        .topic(topic)
+                        .filter(it -> value.equals(it.settings().get(name)))
+                        .isEmpty()) {
+            throw new ApiError.InvalidRequest(
+                            "settings",
+                            name + " is " + value + ", but the limit is " + ceiling
+                                    + "; raise millrace.max-request-size and millrace.max-decompressed-size on all brokers")
+                    .asException();
+        }
+    }
+
+    private static List<List<Integer>> assignment(List<PartitionReplicas> partitions) {
+        return partitions.stream().map(PartitionReplicas::getBrokersList).toList();
+    }
+
+    private static Duration millis(int unsigned) {
+        return Duration.ofMillis(Integer.toUnsignedLong(unsigned));
+    }
+
+    /** Returns the topic once all partitions have a leader, or when the request timeout or the leader wait expires. */
+    private CompletionStage<Topic> awaitLeaders(
+            Duration timeout, Duration leaderWait, CompletionStage<TopicMetadata> changed) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        if (leaderWait.isZero()) {
+            return changed.thenApply(topic -> MetadataConversions.topic(topic, leaders));
+        }
+        return changed.thenCompose(topic -> {
+            long remainingNanos = Math.max(0, deadline - System.nanoTime());
+            return inspection
+                    .awaitLeaders(topic, Duration.ofNanos(Math.min(remainingNanos, leaderWait.toNanos())))
+                    .thenApply(inTime -> MetadataConversions.topic(topic, leaders));
+        });
+    }
+
+    /**
+     * Deletes a topic. Requires {@code DELETE} on the topic. Fails with {@code UNKNOWN_TOPIC}, or with
+     * {@code INVALID_REQUEST} for an internal topic.
+     */
+    public CompletionStage<DeleteTopicResponse> deleteTopic(DeleteTopicRequest request, RequestContext context) {
+        Resource topic = Resource.topic(request.getName());
+        return access.change(
+                context, Operation.DELETE, topic, "delete-topic", Map.of(), () -> delete(request, context));
+    }
+
+    private CompletionStage<DeleteTopicResponse> delete(DeleteTopicRequest request, RequestContext context) {
+        requireDeletable(request.getName());
+        return controllerClient
+                .delete(request.getName(), timeout(context))
+                .thenApply(done -> DeleteTopicResponse.getDefaultInstance());
+    }
+
+    /**
+     * Deletes the topic with this id and returns its name. Requires {@code DESCRIBE} and {@code DELETE} on the topic.
+     * Fails with {@code UNKNOWN_TOPIC}, or with {@code INVALID_REQUEST} for an internal topic. An error names the topic
+     * only if the caller may describe it.
+     */
+    public CompletionStage<String> deleteTopic(long topicId, RequestContext context) {
+        TopicMetadata topic =
+                topics.topicWithId(topicId).orElseThrow(() -> new ApiError.UnknownTopic("").asException());
+        Resource resource = Resource.topic(topic.name());
+        if (!access.allows(context, Operation.DESCRIBE, resource)) {
+            var unused = access.deny(context, Operation.DESCRIBE, resource);
+            throw new ApiError.NotAuthorized(Operation.DESCRIBE.name(), Resource.Type.TOPIC.name(), "").asException();
+        }
+        return access.change(context, Operation.DELETE, resource, "delete-topic", Map.of(), () -> {
+            requireDeletable(topic.name());
+            return controllerClient.delete(topic, timeout(context)).thenApply(done -> topic.name());
+        });
+    }
+
+    private static void requireDeletable(String topic) {
+        if (TopicName.isInternal(topic)) {
+            throw new ApiError.InvalidRequest("name", "internal topics cannot be deleted").asException();
+        }
+    }
+
+    /** Lists the topics in this broker's metadata on which the caller has {@code DESCRIBE}. */
+    public CompletionStage<ListTopicsResponse> listTopics(ListTopicsRequest request, RequestContext context) {
+        ListTopicsResponse.Builder response = ListTopicsResponse.newBuilder();
+        topics.metadata().topics().values().stream()
+                .filter(topic -> request.getIncludeInternal() || !TopicName.isInternal(topic.name()))
+                .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
+                .forEach(topic -> response.addTopics(MetadataConversions.topic(topic, leaders)));
+        return CompletableFuture.completedFuture(response.build());
+    }
+
+    /**
+     * Returns a topic and the state that each partition's leader reports. A partition has no state if its leader does
+     * not respond within 3 seconds. Requires {@code DESCRIBE} on the topic. Fails with {@code UNKNOWN_TOPIC}, or with
+     * {@code OVERLOADED} if too many replicas are being inspected.
+     */
+    public CompletionStage<DescribeTopicResponse> describeTopic(DescribeTopicRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(request.getName()));
+        TopicMetadata topic = topics.topic(request.getName());
+        Duration timeout = timeout(context);
+        Duration inspectionTimeout = timeout.compareTo(DESCRIBE_TIMEOUT_MAX) < 0 ? timeout : DESCRIBE_TIMEOUT_MAX;
+        Topic.Builder described = Topic.newBuilder();
+        Supplier<List<ReplicaId>> leaderReplicas =
+                () -> described.mergeFrom(MetadataConversions.topic(topic, leaders)).getPartitionsList().stream()
+                        .filter(Partition::hasLeader)
+                        .map(p -> new ReplicaId(topic.name(), topic.id(), p.getPartition(), p.getLeader()))
+                        .toList();
+        return inspection
+                .inspectForClient(topic.partitionCount(), leaderReplicas, inspectionTimeout)
+                .thenApply(statuses -> {
+                    Map<Integer, PartitionStatus> byPartition = new HashMap<>();
+                    statuses.forEach((replica, reported) ->
+                            reported.ifPresent(status -> byPartition.put(replica.partition(), status)));
+                    DescribeTopicResponse.Builder response =
+                            DescribeTopicResponse.newBuilder().setTopic(described);
+                    tiering.urlOf(topic).ifPresent(response::setRemoteUrl);
+                    for (int i = 0; i < described.getPartitionsCount(); i++) {
+                        response.addPartitions(
+                                state(new PartitionKey(topic.id(), i), Optional.ofNullable(byPartition.get(i))));
+                    }
+                    return response.build();
+                });
+    }
+
+    private PartitionState state(PartitionKey key, Optional<PartitionStatus> leader) {
+        PartitionState.Builder state = PartitionState.newBuilder().setPartition(key.partition());
+        leader.ifPresent(status -> {
+            state.setLogStartOffset(status.logStartOffset())
+                    .setHighWatermark(status.highWatermark())
+                    .setSizeBytes(status.sizeBytes());
+            RemoteStatus remote = status.remote();
+            if (remote != null) {
+                state.getRemoteBuilder()
+                        .setLocalStartOffset(remote.localStartOffset())
+                        .setUploadedEndOffset(remote.uploadedEndOffset())
+                        .setSizeBytes(remote.remoteBytes())
+                        .setPendingBytes(remote.pendingBytes())
+                        .setUploadLagMillis(remote.lagMillis())
+                        .setProblem(Objects.requireNonNullElse(remote.problem(), ""));
+            }
+            leaders.leaderOf(key).ifPresent(known -> state.addAllInSyncReplicas(known.inSync()));
+        });
+        return state.build();
+    }
+
+    private Duration timeout(RequestContext context) {
+        return Duration.ofMillis(timeouts.timeoutMillis(context, TIMEOUT));
+    }
+
+    /** Returns the limit on automatic topic creations in progress. */
+    public Capacity capacity() {
+        return autoCreator.creations;
+    }
+}

@@ -1,0 +1,59 @@
+package io.millrace.requests.admin;
+
+import io.millrace.controller.api.PartitionAllowance;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.capacity.PartitionLimit;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * The fair shares of the cluster's partitions. A topic counts for the last principal that created or expanded it. The
+ * total is an estimate from this broker's heap (docs/scale.md), so it does not limit super users.
+ */
+public final class PartitionShares {
+
+    private ClusterMetadata counted = ClusterMetadata.EMPTY;
+    private Capacity counts = of(counted);
+
+    PartitionShares() {}
+
+    /** Counts the partitions of all topics. */
+    public static Capacity of(ClusterMetadata metadata) {
+        Capacity partitions = new Capacity(
+                "partitions", PartitionLimit.of(metadata.activeBrokers().size()));
+        metadata.topics()
+                .values()
+                .forEach(topic -> partitions.add(Owner.ofAccount(topic.owner()), topic.partitionCount()));
+        return partitions;
+    }
+
+    /** Returns the limit for the controller to check, or throws if the topic cannot grow to this size. */
+    synchronized PartitionAllowance allowance(
+            Supplier<ClusterMetadata> source, String topic, int partitions, Owner caller) {
+        if (caller.exempt()) {
+            return PartitionAllowance.UNLIMITED;
+        }
+        ClusterMetadata metadata = source.get();
+        if (metadata.appliedIndex() != counted.appliedIndex()) {
+            counted = metadata;
+            counts = of(metadata);
+        }
+        Optional<TopicMetadata> existing = counted.topic(topic);
+        int current = existing.map(TopicMetadata::partitionCount).orElse(0);
+        Owner owner = Owner.ofAccount(existing.map(TopicMetadata::owner).orElse(""));
+        counts.add(owner, -current); // the new size replaces the current one
+        try {
+            if (partitions > current) {
+                counts.check(caller, partitions).ifPresent(error -> {
+                    throw error.asException();
+                });
+            }
+            return new PartitionAllowance(caller.principal(), counts.heldBy(caller) + counts.available(caller));
+        } finally {
+            counts.add(owner, current);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package io.millrace.requests.admin;
+
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.RestoreTopicRequest;
+import io.millrace.protocol.v1.RestoreTopicResponse;
+import io.millrace.protocol.v1.Topic;
+import io.millrace.tiering.RemoteManifest;
+import io.millrace.tiering.StoreBrowser.StoredPartition;
+import io.millrace.tiering.StoreBrowser.StoredTopic;
+import java.util.List;
+import java.util.Map;
+
+/** The topic that a restore creates from a source in the object store, and the report on it. Pure. */
+record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
+
+    /** The broker's defaults for new topics must not be added to these settings. */
+    CreateTopicRequest creation() {
+        RemoteManifest.Topic stored = source.description();
+        return CreateTopicRequest.newBuilder()
+                .setName(request.getName().isEmpty() ? stored.name() : request.getName())
+                .setPartitions(stored.partitions())
+                .setReplicationFactor(request.getReplicationFactor())
+                .putAllSettings(settings())
+                .putSettings(TopicSettingValue.RESTORE_SOURCE, source.directory())
+                .setLeaderWaitMillis(2_000)
+                .build();
+    }
+
+    private Map<String, String> settings() {
+        try {
+            return TopicSettings.altered(source.description().settings(), request.getSettingsMap(), List.of());
+        } catch (IllegalArgumentException e) {
+            throw new ApiError.InvalidRequest("settings", String.valueOf(e.getMessage())).asException();
+        }
+    }
+
+    RestoreTopicResponse response(Topic created, boolean isSourceRecorded, long nowMillis) {
+        var response = RestoreTopicResponse.newBuilder().setTopic(created).setSourceUrl(source.url());
+        for (int number = 0; number < created.getPartitionsCount(); number++) {
+            var offsets = response.addPartitionsBuilder();
+            StoredPartition stored = source.partitions().get(number);
+            if (stored != null) {
+                offsets.setStartOffset(stored.startOffset()).setEndOffset(stored.endOffset());
+            }
+        }
+        response.addWarnings("the restored records stay in the directory of the source topic. While that topic runs,"
+                + " its retention applies to them too");
+        if (!isSourceRecorded) {
+            response.addWarnings(
+                    "a write to the store has failed. Keep the source topic until the new one can be read");
+        }
+        List<Integer> missing = source.partitionsWithoutManifest();
+        if (!missing.isEmpty()) {
+            response.addWarnings("partitions " + missing + " have no manifest in the store, and start empty");
+        }
+        TopicSettings settings = TopicSettings.of(settings());
+        long expiredMillis = nowMillis - settings.retentionMillis().orElse(TopicSettings.NO_LIMIT);
+        if (settings.hasRetention()
+                && source.partitions().values().stream().anyMatch(it -> it.firstObjectMillis() < expiredMillis)) {
+            response.addWarnings("some restored records are older than retention.ms and expire now. To keep them,"
+                    + " restore the topic again under another name, with retention.ms=-1");
+        }
+        return response.build();
+    }
+}

@@ -1,0 +1,47 @@
+package io.millrace.requests.admin;
+
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.setting.Setting;
+import io.millrace.node.config.BrokerSettings;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One setting of a topic, as the API describes it. Numeric values are always numbers: no limit is -1 or the largest
+ * long, as in Kafka.
+ *
+ * @param defaultValue the value for a topic without overrides, or null if there is none
+ * @param isOverridden whether the topic sets the value, even if it equals the default
+ */
+public record TopicSettingValue(
+        Setting<?> definition, String value, @Nullable String defaultValue, boolean isOverridden) {
+    /** The names of all topic settings. */
+    public static final Set<String> NAMES = TopicSetting.CATALOG.names();
+
+    /** The name of the only setting that no request can set or reset. */
+    public static final String RESTORE_SOURCE = TopicSetting.REMOTE_RESTORE_SOURCE.name();
+
+    public String name() {
+        return definition.name();
+    }
+
+    /** Describes every setting that has a value in a topic with these overrides. */
+    public static List<TopicSettingValue> allOf(Map<String, String> overrides, BrokerSettings broker) {
+        Map<Setting<?>, Long> brokerDefaults = broker.topicSettingDefaults();
+        Map<Setting<?>, String> defaults = TopicSettings.DEFAULT.describe(brokerDefaults).stream()
+                .collect(Collectors.toMap(TopicSettings.Description::setting, TopicSettings.Description::value));
+        return TopicSettings.of(overrides).describe(brokerDefaults).stream()
+                .map(one -> new TopicSettingValue(
+                        one.setting(), one.value(), defaults.get(one.setting()), one.isOverridden()))
+                .toList();
+    }
+
+    /** Describes the settings of a topic that is created with these overrides. */
+    public static List<TopicSettingValue> ofNewTopic(Map<String, String> requested, BrokerSettings broker) {
+        return allOf(broker.topicDefaults().applyTo(requested), broker);
+    }
+}

@@ -1,0 +1,41 @@
+package io.millrace.requests.consume;
+
+import java.util.ArrayDeque;
+
+/**
+ * A count of the records of one partition that were delivered and are not committed yet. It cannot be computed from two
+ * offsets, because a compacted partition has gaps. With very many gaps, ranges are merged, and a commit inside such a
+ * range can leave the count too high.
+ */
+final class UncommittedRecords {
+    private static final int RANGES_MAX = 1_024;
+
+    /** A range of offsets that ends with a record and has at most {@code count} records. */
+    private record Range(long nextOffset, long count) {}
+
+    private final ArrayDeque<Range> ranges = new ArrayDeque<>();
+    private long count;
+
+    /** Adds delivered records with consecutive offsets, of which the last is just before {@code nextOffset}. */
+    void add(long nextOffset, int records) {
+        long merged = ranges.size() == RANGES_MAX ? ranges.removeLast().count() : 0;
+        ranges.addLast(new Range(nextOffset, merged + records));
+        count += records;
+    }
+
+    void removeBefore(long offset) {
+        while (!ranges.isEmpty() && ranges.getFirst().nextOffset() <= offset) {
+            count -= ranges.removeFirst().count();
+        }
+        Range first = ranges.pollFirst();
+        if (first != null) {
+            long left = Math.min(first.count(), first.nextOffset() - offset);
+            count -= first.count() - left;
+            ranges.addFirst(new Range(first.nextOffset(), left));
+        }
+    }
+
+    long count() {
+        return count;
+    }
+}

@@ -1,0 +1,199 @@
+package io.millrace.requests.fetch;
+
+import io.millrace.common.pacing.Backoff;
+import io.millrace.node.routing.PartitionCall;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.node.routing.PartitionRequest;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.node.security.quota.RateQuota;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.request.RequestContext;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * The reads of one client call. It keeps them within the call's response memory, and cancels them when the call ends.
+ * Thread-safe.
+ */
+public final class ReadContext {
+    private final RequestContext caller;
+    private final PartitionGateway gateway;
+    private final ReadableEnds ends;
+    private final LocalLeaders localLeaders;
+    private final RateQuota quota;
+    private final ResponseMemoryPool.Account memory;
+    private final boolean zeroCopy;
+    private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
+    private final Set<CompletableFuture<Boolean>> timers = ConcurrentHashMap.newKeySet();
+
+    /**
+     * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is the
+     * estimate for the next ones.
+     */
+    final AtomicInteger lastReadBytes = new AtomicInteger();
+
+    final RemotePrefetches prefetches = new RemotePrefetches(
+            CompletableFuture.delayedExecutor(Backoff.FAULT.delayMillis(), TimeUnit.MILLISECONDS, Runnable::run));
+
+    /**
+     * Creates a context.
+     *
+     * @param zeroCopy whether batches may stay in files until they are sent
+     */
+    ReadContext(
+            RequestContext caller,
+            PartitionGateway gateway,
+            ReadableEnds ends,
+            LocalLeaders localLeaders,
+            RateQuota quota,
+            ResponseMemoryPool.Account memory,
+            boolean zeroCopy) {
+        this.caller = caller;
+        this.gateway = gateway;
+        this.ends = ends;
+        this.localLeaders = localLeaders;
+        this.quota = quota;
+        this.memory = memory;
+        this.zeroCopy = zeroCopy;
+    }
+
+    RequestContext caller() {
+        return caller;
+    }
+
+    RateQuota quota() {
+        return quota;
+    }
+
+    long nowMillis() {
+        return gateway.nowMillis();
+    }
+
+    boolean isClosed() {
+        return memory.isClosed();
+    }
+
+    boolean zeroCopy() {
+        return zeroCopy;
+    }
+
+    /** Creates a reservation for one response, which may cover several reads. */
+    ResponseMemoryPool.Reservation newReservation() {
+        return memory.newReservation();
+    }
+
+    /** Fetches records. If there are too few and the fetch may wait, waits for more. */
+    CompletionStage<PartitionReply.Fetched> fetch(
+            PartitionTarget target,
+            PartitionRequest.Fetch fetch,
+            long deadlineMillis,
+            ResponseMemoryPool.Reservation reservation) {
+        if (fetch.waitUntilMillis() <= gateway.nowMillis()
+                || ends.get(target.key(), fetch.mode()) >= 0
+                || localLeaders.isRemote(target, fetch.offset())) {
+            return fetched(send(target, fetch, deadlineMillis, reservation));
+        }
+        // Hold memory only while reading the available records. A waiting fetch needs none yet.
+        int reserved = reservation.reserve(fetch.maxBytes());
+        return fetched(send(target, fetch.withoutWait().withMaxBytes(reserved), deadlineMillis))
+                .thenCompose(found -> {
+                    if (found.batches().sizeBytes() >= fetch.minBytes()) {
+                        return CompletableFuture.completedFuture(found);
+                    }
+                    reservation.shrink(reserved);
+                    // send() also updates the cache, but its callback may run after this one.
+                    ends.update(target.key(), found.highWatermark(), found.lastStableOffset());
+                    return fetched(send(target, fetch, deadlineMillis, reservation));
+                });
+    }
+
+    /** Returns what a fetch would return, without the records. */
+    CompletionStage<PartitionReply.Fetched> fetchOffsetsOnly(
+            PartitionTarget target, ReadMode mode, long deadlineMillis) {
+        return send(target, new PartitionRequest.Offsets(OptionalLong.empty(), mode), deadlineMillis)
+                .response()
+                .thenApply(PartitionReply.Offsets.class::cast)
+                .thenApply(ReadContext::withoutRecords);
+    }
+
+    static PartitionReply.Fetched withoutRecords(PartitionReply.Offsets offsets) {
+        return new PartitionReply.Fetched(
+                offsets.requestId(),
+                LogSlice.EMPTY,
+                offsets.logStartOffset(),
+                offsets.highWatermark(),
+                offsets.lastStableOffset());
+    }
+
+    private static CompletionStage<PartitionReply.Fetched> fetched(PartitionCall call) {
+        return call.response().thenApply(PartitionReply.Fetched.class::cast);
+    }
+
+    /** Sends a fetch. A fetch at the end of the log reserves no memory until records arrive. */
+    PartitionCall send(
+            PartitionTarget target,
+            PartitionRequest.Fetch fetch,
+            long deadlineMillis,
+            ResponseMemoryPool.Reservation reservation) {
+        long end = ends.get(target.key(), fetch.mode());
+        boolean hasRecords = end < 0 || fetch.offset() < end;
+        PartitionRequest.Fetch limited = hasRecords ? fetch.withMaxBytes(reservation.reserve(fetch.maxBytes())) : fetch;
+        if (hasRecords && localLeaders.isRemote(target, fetch.offset())) {
+            reservation.shrink(limited.maxBytes()); // A stalled store must not take the memory of local reads.
+        }
+        return send(target, limited, deadlineMillis);
+    }
+
+    PartitionCall send(PartitionTarget target, PartitionRequest request, long deadlineMillis) {
+        return send(target, request, deadlineMillis, OptionalInt.empty());
+    }
+
+    /** Sends a request that only the given broker may serve, if there is one. */
+    PartitionCall send(
+            PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
+        PartitionCall call = gateway.send(target, request, deadlineMillis, requiredLeader);
+        inFlight.add(call);
+        var unused = call.response().whenComplete((reply, thrown) -> {
+            inFlight.remove(call);
+            if (reply instanceof PartitionReply.Fetched fetched) {
+                ends.update(target.key(), fetched.highWatermark(), fetched.lastStableOffset());
+            } else if (reply instanceof PartitionReply.Offsets offsets) {
+                ends.update(target.key(), offsets.highWatermark(), offsets.lastStableOffset());
+            }
+        });
+        return call;
+    }
+
+    void onServed(PartitionTarget target, PartitionRequest request, PartitionReply reply, long nanos) {
+        gateway.onServed(target, request, reply, nanos);
+    }
+
+    /** Completes a future with true at the given time, or when the call ends. Completing it earlier stops the timer. */
+    @SuppressWarnings("CollectionUndefinedEquality") // The futures are compared by identity.
+    void startTimer(CompletableFuture<Boolean> expired, long atMillis) {
+        timers.add(expired);
+        var unused = expired.completeOnTimeout(true, isClosed() ? 0 : atMillis - nowMillis(), TimeUnit.MILLISECONDS)
+                .thenRun(() -> timers.remove(expired));
+    }
+
+    /** Releases the memory and cancels all requests in flight, because the call has ended. */
+    public void close() {
+        memory.close();
+        timers.forEach(timer -> timer.complete(true));
+        cancelRequests();
+    }
+
+    /** Cancels all requests in flight. Responses that are waiting to be sent stay charged. */
+    public void cancelRequests() {
+        Set.copyOf(inFlight).forEach(PartitionCall::cancel);
+    }
+}

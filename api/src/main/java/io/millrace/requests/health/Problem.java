@@ -1,0 +1,154 @@
+package io.millrace.requests.health;
+
+/**
+ * The health problems, each with its remedy. The names are part of the API and must never be reused with another
+ * meaning.
+ */
+public enum Problem {
+    BROKER_NOT_READY(
+            Severity.CRITICAL,
+            "If this persists after a start, check that a majority of the metadata voters is running and"
+                    + " that they can reach each other. The broker's log says what it is waiting for."
+                    + " If the majority is permanently lost, use millrace recover (see docs/guides/recovery.md)."),
+    NO_LEADER(
+            Severity.CRITICAL,
+            "Start the brokers that hold the partition's replicas; a majority of them must run to elect a"
+                    + " leader. After a failure, an election takes a few seconds. A replica that reports"
+                    + " REBUILDING_REPLICA has lost its disk and cannot vote, so the others must form a majority"
+                    + " without it. If the majority is permanently lost, use millrace recover"
+                    + " (see docs/guides/recovery.md)."),
+    NO_CONTROLLER(
+            Severity.CRITICAL,
+            "Start the metadata voters (millrace cluster voters list). Until a majority of them runs,"
+                    + " topics cannot be changed and brokers cannot join. Producing and consuming are not affected."
+                    + " If the majority is permanently lost, use millrace recover (see docs/guides/recovery.md)."),
+    CONTROLLER_FAILOVER(
+            Severity.WARNING,
+            "No action is needed. Another broker takes over within about 5 seconds if a request is waiting, and"
+                    + " otherwise within 15 seconds. Topics cannot be changed until then."),
+    DISK_FULL(
+            Severity.CRITICAL,
+            "Free space on the disk of millrace.data-dir: delete topics, reduce their retention"
+                    + " (millrace topic alter TOPIC --config retention.ms=...), reassign partitions to other"
+                    + " brokers (millrace topic reassign TOPIC:PARTITION --to ...), or enlarge the disk. Leaders on"
+                    + " this broker reject writes until more than millrace.disk-reserve is free, and then resume"
+                    + " automatically."),
+    FAILED_REPLICA(
+            Severity.CRITICAL,
+            "Check the disk and the broker's log, then restart the broker to reopen the replica's log."
+                    + " The partition continues on its other replicas."),
+    DAMAGED_REPLICA(
+            Severity.WARNING,
+            "With three or more replicas, it is rebuilt automatically once all the others are running."
+                    + " With fewer, copy the readable records to another topic. Check the disk."),
+    REBUILDING_REPLICA(
+            Severity.WARNING,
+            "No action is needed if the partition has a leader: the replica catches up from the leader and"
+                    + " then becomes a voter again. To elect a leader, the other running replicas must be a"
+                    + " majority of all replicas. Two of three are, but one of two is not (see"
+                    + " docs/guides/recovery.md)."),
+    RECOVERING_REPLICA(
+            Severity.WARNING,
+            "No action is needed if the broker has just started and is reading its logs. If this persists,"
+                    + " check the disk and the broker's log."),
+    UNDER_REPLICATED(
+            Severity.WARNING,
+            "Start the brokers that cannot be reached. Replace a permanently lost broker with"
+                    + " millrace broker decommission BROKER. A lagging replica catches up automatically. If its lag"
+                    + " has not decreased after a few minutes, check its broker's log and look for other problems"
+                    + " there, such as DISK_FULL or FAILED_REPLICA."),
+    WRITE_STALLED(
+            Severity.WARNING,
+            "Correct the error; the write is retried automatically. List its records with"
+                    + " millrace cluster stalled-writes, and skip those that can never be written."),
+    UNREADABLE_RECORD(
+            Severity.WARNING,
+            "Find the affected group, route, transactional id or scheduled message in the broker's log, and see"
+                    + " docs/guides/troubleshooting.md. The problem is reported for a day, or until the broker restarts."),
+    COMPACTION_FAILED(Severity.WARNING, "Correct the error. The log grows until a retry succeeds."),
+    REMOTE_STORAGE_FAILING(
+            Severity.WARNING,
+            "Check millrace.remote-storage.url, the network, and the broker's credentials. Writes and local reads"
+                    + " continue, but older records cannot be read, and the disks fill up."),
+    REMOTE_UPLOAD_STALLED(
+            Severity.WARNING,
+            "Correct the error; the upload is retried automatically. If the store is only slow, raise"
+                    + " millrace.remote-storage.upload-threads. Records stay on disk until they are uploaded."),
+    REMOTE_OBJECT_DAMAGED(
+            Severity.WARNING,
+            "Restore the object from a copy, or delete its records with millrace topic trim. Consumers stop at it"
+                    + " until then (see docs/guides/troubleshooting.md)."),
+    BROKER_DOWN(
+            Severity.WARNING,
+            "Restart the broker with its data directory. If that is lost, start it with an empty one;"
+                    + " partitions with three or more replicas are then restored from the other replicas. If any"
+                    + " have fewer, first read docs/guides/recovery.md."),
+    LINK_DOWN(
+            Severity.WARNING,
+            "Check the network and the firewalls between the two brokers, in both directions, for"
+                    + " millrace.cluster.replication-port and millrace.cluster.port. Until then, their traffic is slower"
+                    + " and depends on another broker."),
+    DISK_LOW(
+            Severity.WARNING,
+            "Less than twice millrace.disk-reserve is free. Enlarge the disk, or reduce the retention of topics."),
+    ROUTE_NOT_AUTHORIZED(
+            Severity.WARNING,
+            "Run millrace route describe NAME to see which right the owner lacks. Grant it, delete the route, or run"
+                    + " it with your own rights (millrace route resume NAME --take-ownership)."),
+    CLOCK_SKEW(
+            Severity.WARNING,
+            "Synchronize the machines' clocks with NTP. Retention uses the time that most brokers agree on."
+                    + " Records without a timestamp get that time, or their broker's time if it is later."),
+    FILE_DESCRIPTORS_LOW(
+            Severity.WARNING,
+            "Raise the open file limit (ulimit -n, or LimitNOFILE in systemd; allow three per replica) and"
+                    + " restart the broker. At the limit, replicas fail and clients cannot connect."),
+    CAPACITY_LOW(
+            Severity.WARNING,
+            "At least 80% of a limit, or of one principal's fair share of it, is in use. Delete what is no longer"
+                    + " needed, or stop the client that holds it (see docs/reference/fair-shares.md)."),
+    CONNECTION_LIMIT_REACHED(
+            Severity.WARNING,
+            "The port rejects new connections until others close. Find the clients that hold them (the broker's"
+                    + " log names a rejected one), or raise ulimit -n and restart the broker."),
+    CERTIFICATE_EXPIRED(
+            Severity.CRITICAL,
+            "Replace the files of millrace.security.tls.certificate and key. The broker reloads them without a"
+                    + " restart. Until then, clients and other brokers cannot open new connections."),
+    CERTIFICATE_REVOKED(
+            Severity.CRITICAL,
+            "Replace the files of millrace.security.tls.certificate and key, or run 'millrace security unrevoke'."
+                    + " Until then, the other brokers reject this one."),
+    CERTIFICATE_EXPIRING(
+            Severity.WARNING,
+            "Renew the certificate, or remove an authority that is no longer used. The broker reloads the files"
+                    + " without a restart."),
+    TLS_RELOAD_FAILED(
+            Severity.WARNING,
+            "Correct the files of millrace.security.tls. The broker keeps using the previous ones, but it could"
+                    + " not restart with these.");
+
+    /** The severity of a problem. */
+    public enum Severity {
+        /** All requests are served, but with less fault tolerance than usual. */
+        WARNING,
+        /** Some requests are not served, or will not be unless an operator intervenes. */
+        CRITICAL
+    }
+
+    private final Severity severity;
+    private final String remedy;
+
+    Problem(Severity severity, String remedy) {
+        this.severity = severity;
+        this.remedy = remedy;
+    }
+
+    public Severity severity() {
+        return severity;
+    }
+
+    public String remedy() {
+        return remedy;
+    }
+}

@@ -1,0 +1,75 @@
+package io.millrace.requests.health;
+
+import io.millrace.node.error.ApiError;
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** The conditions that this broker must meet before it can serve clients. Thread-safe. */
+public final class Readiness {
+    /** A readiness condition. The constants are in the order in which they are usually met. */
+    public enum Condition {
+        JOINED("it has not joined the cluster"),
+        METADATA("it has not loaded the cluster metadata"),
+        REGISTERED("the controller has not registered it"),
+        SERVING("the client port is not open");
+
+        private final String missing;
+
+        Condition(String missing) {
+            this.missing = missing;
+        }
+
+        public String missing() {
+            return missing;
+        }
+    }
+
+    private final Set<Condition> met = Collections.synchronizedSet(EnumSet.noneOf(Condition.class));
+    private final CompletableFuture<Void> ready = new CompletableFuture<>();
+
+    public void markMet(Condition condition) {
+        met.add(condition);
+        if (missing().isEmpty()) {
+            ready.complete(null);
+        }
+    }
+
+    /** Marks the broker as not ready, because a graceful shutdown has started. */
+    public void stopServing() {
+        met.remove(Condition.SERVING);
+    }
+
+    /** Returns the unmet conditions. The list is empty if the broker is ready. */
+    public List<Condition> missing() {
+        synchronized (met) {
+            return EnumSet.complementOf(met.isEmpty() ? EnumSet.noneOf(Condition.class) : EnumSet.copyOf(met)).stream()
+                    .toList();
+        }
+    }
+
+    public boolean isReady() {
+        return missing().isEmpty();
+    }
+
+    /** Returns a stage that completes when all conditions are met for the first time. */
+    public CompletionStage<Void> whenReady() {
+        return ready.minimalCompletionStage();
+    }
+
+    /**
+     * Checks that a condition is met.
+     *
+     * @throws ApiException {@code BROKER_NOT_READY} if it is not; the error lists all unmet conditions
+     */
+    public void require(Condition condition) {
+        if (!met.contains(condition)) {
+            throw new ApiError.BrokerNotReady(
+                            missing().stream().map(Condition::missing).toList())
+                    .asException();
+        }
+    }
+}

@@ -1,0 +1,204 @@
+package io.millrace.requests.metrics;
+
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
+import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmMemoryMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
+import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
+import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
+import io.micrometer.core.instrument.binder.system.UptimeMetrics;
+import io.micrometer.core.instrument.config.MeterFilter;
+import io.micrometer.prometheusmetrics.PrometheusConfig;
+import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.millrace.coordinator.route.RouteCoordinator;
+import io.millrace.coordinator.schema.SchemaCoordinator;
+import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.replicas.BrokerTiering;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.raft.log.redo.RedoLog;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** All metrics of one broker. Thread-safe. */
+public final class BrokerMetrics implements AutoCloseable {
+    private static final long NANOS_PER_MILLI = 1_000_000;
+
+    private final PrometheusMeterRegistry registry = newRegistry();
+    private final JvmGcMetrics gc = new JvmGcMetrics();
+    private final TopicMeters topics;
+    private final RequestMeters requests;
+    private final ReplicaMeters replicas;
+    private final ClientPortMeters clientPort = new ClientPortMeters(registry);
+    private final CapacityRegistry capacities = new CapacityRegistry();
+    private final CapacityMeters capacityMeters = new CapacityMeters(registry);
+    private final Timer journalFsyncs;
+    private volatile @Nullable BrokerGauges gauges;
+
+    /**
+     * Creates the metrics.
+     *
+     * @param topicsMax the maximum number of topics with their own series
+     */
+    public BrokerMetrics(int topicsMax) {
+        this.topics = new TopicMeters(registry, topicsMax);
+        this.requests = new RequestMeters(registry, topics);
+        this.replicas = new ReplicaMeters(registry);
+        this.journalFsyncs = fsyncTimer(
+                registry, "millrace.hard.state.fsync", "Time to fsync one batch of Raft terms and votes (LevelDB).");
+        new JvmMemoryMetrics().bindTo(registry);
+        gc.bindTo(registry);
+        new JvmThreadMetrics().bindTo(registry);
+        new ClassLoaderMetrics().bindTo(registry);
+        new ProcessorMetrics().bindTo(registry);
+        new UptimeMetrics().bindTo(registry);
+        new FileDescriptorMetrics().bindTo(registry);
+    }
+
+    /** Omits the two standard meters whose names break the conventions that {@code promtool check metrics} enforces. */
+    private static PrometheusMeterRegistry newRegistry() {
+        Set<String> omitted = Set.of("system.cpu.count", "process.cpu.time");
+        PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+        registry.config().meterFilter(MeterFilter.deny(id -> omitted.contains(id.getName())));
+        return registry;
+    }
+
+    public RequestMeters requests() {
+        return requests;
+    }
+
+    public ReplicaMeters replicas() {
+        return replicas;
+    }
+
+    public SchedulerMeters scheduler() {
+        return new SchedulerMeters(registry);
+    }
+
+    public ShareMeters shares() {
+        return new ShareMeters(registry);
+    }
+
+    public TransactionMeters transactions() {
+        return new TransactionMeters(registry);
+    }
+
+    public void registerTiering(BrokerTiering tiering) {
+        new TieringMeters(registry, tiering).register();
+    }
+
+    public void registerRoutes(RouteCoordinator routes) {
+        RouteMeters.register(registry, routes);
+    }
+
+    public void registerSchemas(SchemaCoordinator schemas) {
+        Gauge.builder("millrace.schemas", () -> schemas.size().schemas())
+                .description("Schemas in the registry, including soft-deleted ones. 0 except on their coordinator.")
+                .register(registry);
+        Gauge.builder("millrace.schema.subjects", () -> schemas.size().subjects())
+                .description("Subjects in the registry, including soft-deleted ones. 0 except on their coordinator.")
+                .register(registry);
+    }
+
+    /** Returns the registry whose capacities get gauges and the health problem CAPACITY_LOW. */
+    public CapacityRegistry capacities() {
+        return capacities;
+    }
+
+    public TlsMeters tls() {
+        return new TlsMeters(registry);
+    }
+
+    public ClientPortMeters clientPort() {
+        return clientPort;
+    }
+
+    /** Registers and returns the counter of the coordinator records that cannot be replayed for a reason. */
+    public Counter unreadableCoordinatorRecords(String reason) {
+        return Counter.builder("millrace.coordinator.unreadable.records")
+                .description(
+                        "Records that a coordinator could not read: malformed, unknown_type, lost_payload or invariant.")
+                .tag("reason", reason)
+                .register(registry);
+    }
+
+    public void registerStalledWrites(LongSupplier count) {
+        Gauge.builder("millrace.coordinator.stalled.writes", count::getAsLong)
+                .description("Internal writes that have been failing for 30 s, up to 200 per coordinator.")
+                .register(registry);
+    }
+
+    public void recordJournalFsync(long nanos) {
+        journalFsyncs.record(nanos, TimeUnit.NANOSECONDS);
+    }
+
+    /** Registers the gauges for these sources. */
+    public void registerGauges(BrokerGauges.Sources sources) {
+        gauges = new BrokerGauges(registry, topics, sources);
+    }
+
+    public void registerCompaction(CompactionScheduler compaction) {
+        FunctionCounter.builder("millrace.compaction.rounds", compaction, CompactionScheduler::rounds)
+                .description("Rounds of log compaction that were completed.")
+                .register(registry);
+        FunctionCounter.builder("millrace.compaction.bytes", compaction, CompactionScheduler::bytes)
+                .description("Bytes that log compaction has read and written.")
+                .register(registry);
+        FunctionCounter.builder("millrace.compaction.failures", compaction, CompactionScheduler::failures)
+                .description("Rounds of log compaction that failed, or were skipped for lack of disk space.")
+                .register(registry);
+    }
+
+    /** Removes the series of all topics other than the given ones. */
+    public void retainTopics(Set<String> names) {
+        topics.retain(names);
+    }
+
+    /** Returns all metrics in the Prometheus text format, version 0.0.4. */
+    public String scrape() {
+        BrokerGauges current = gauges;
+        if (current != null) {
+            current.refresh();
+        }
+        capacityMeters.refresh(capacities.fullest());
+        return registry.scrape();
+    }
+
+    @Override
+    public void close() {
+        gc.close();
+        registry.close();
+    }
+
+    static Timer fsyncTimer(MeterRegistry registry, String name, String description) {
+        return timer(registry, name, description, 0.25, 0.5, 1, 2.5, 5, 10, 25, 100, 500);
+    }
+
+    /** Creates a histogram with these bucket bounds. */
+    static Timer timer(MeterRegistry registry, String name, String description, double... millis) {
+        return Timer.builder(name)
+                .description(description)
+                .serviceLevelObjectives(millis(millis))
+                .register(registry);
+    }
+
+    private static Duration[] millis(double... bounds) {
+        return Arrays.stream(bounds)
+                .mapToObj(millis -> Duration.ofNanos((long) (millis * NANOS_PER_MILLI)))
+                .toArray(Duration[]::new);
+    }
+
+    public void registerRedoLog(RedoLog redoLog) {
+        Gauge.builder("millrace.log.redo.bytes", redoLog::sizeBytes)
+                .description("Size of the redo log. It is 0 unless small writes have recently shared fsyncs.")
+                .register(registry);
+    }
+}

@@ -1,0 +1,123 @@
+package io.millrace.requests.produce;
+
+import io.millrace.common.net.ClientText;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaLookup.Status;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.Bytes;
+import io.millrace.schema.WireFormat;
+import io.millrace.schema.format.Budget;
+import io.millrace.schema.format.ParsedSchema;
+import io.millrace.schema.format.SchemaException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** The schema validation of the records of one request, which share a limit on their work. Not thread-safe. */
+public final class SchemaRules {
+    /** In the units of {@link Budget}. The last record may exceed it. */
+    private static final long WORK_MAX = 128 << 20;
+
+    private static final long WORK_PER_REQUEST = 2 << 20;
+    private static final long WORK_PER_PAYLOAD = 1 << 10;
+    private static final long WORK_PER_BYTE = 128;
+
+    private static final int PROBLEM_LENGTH_MAX = 200;
+
+    /** The rule for keys or for values. The subject is empty if any subject will do. */
+    private record Rule(String part, String subject, boolean checksPayload) {}
+
+    private final SchemaLookup lookup;
+    private @Nullable Rule keys;
+    private @Nullable Rule values;
+    private long work;
+    private long allowance = WORK_PER_REQUEST;
+    private int refusals;
+
+    SchemaRules(SchemaLookup lookup) {
+        this.lookup = lookup;
+    }
+
+    /** Applies the settings of the request's topic. Until then, all records pass. */
+    public void configure(String topic, TopicSettings settings) {
+        if (settings.validatesSchemas()) {
+            boolean anySubject =
+                    settings.choice(TopicSetting.SCHEMA_VALIDATION_SUBJECTS).equals("any");
+            keys = rule(topic, "key", anySubject, settings.choice(TopicSetting.KEY_SCHEMA_VALIDATION));
+            values = rule(topic, "value", anySubject, settings.choice(TopicSetting.VALUE_SCHEMA_VALIDATION));
+        }
+    }
+
+    private static @Nullable Rule rule(String topic, String part, boolean anySubject, String level) {
+        return level.equals("none")
+                ? null
+                : new Rule(part, anySubject ? "" : topic + "-" + part, level.equals("payload"));
+    }
+
+    boolean isEnabled() {
+        return keys != null || values != null;
+    }
+
+    /** Returns whether the request will be validated again, so that it must not be modified now. */
+    boolean hasPending() {
+        return lookup.hasPending();
+    }
+
+    long work() {
+        return work;
+    }
+
+    int refusals() {
+        return refusals;
+    }
+
+    /** Returns the problem of a record. A tombstone passes with any key, so that older records can be deleted. */
+    public Optional<ApiError> check(@Nullable Bytes key, @Nullable Bytes value) {
+        return value == null ? Optional.empty() : apply(keys, key).or(() -> apply(values, value));
+    }
+
+    private Optional<ApiError> apply(@Nullable Rule rule, @Nullable Bytes data) {
+        if (rule == null || data == null) {
+            return Optional.empty();
+        }
+        int id = WireFormat.schemaId(data);
+        if (id == WireFormat.NO_ID) {
+            return refuse(rule, "does not start with a schema id; use a schema registry serializer");
+        }
+        Status status = lookup.registration(id, rule.subject());
+        ParsedSchema schema = null;
+        if (rule.checksPayload() && (status == Status.REGISTERED || status == Status.PENDING)) {
+            SchemaLookup.Entry entry = lookup.schema(id);
+            status = entry.status();
+            schema = entry.schema();
+        }
+        if (status == Status.UNKNOWN) {
+            String where = rule.subject().isEmpty() ? "" : " under the subject " + rule.subject();
+            return refuse(rule, "schema id " + id + " is not registered" + where + "; register the schema");
+        } else if (status == Status.OVER_LIMIT || work >= Math.min(allowance, WORK_MAX)) {
+            return refuse(rule, "the request needs too many schemas or too much validation work; send smaller batches");
+        } else if (!rule.checksPayload() || lookup.hasPending()) {
+            return Optional.empty();
+        } else if (schema == null) {
+            return refuse(rule, "this broker cannot parse schema " + id + "; register a new version");
+        }
+        allowance += WORK_PER_PAYLOAD + WORK_PER_BYTE * data.size();
+        Budget budget = Budget.forPayload(data.size());
+        try {
+            schema.validate(WireFormat.payload(data), budget);
+            return Optional.empty();
+        } catch (SchemaException e) {
+            String problem = ClientText.escape(String.valueOf(e.getMessage()), PROBLEM_LENGTH_MAX);
+            return refuse(rule, "does not match schema " + id + " (" + problem + "); correct the record");
+        } finally {
+            work += budget.spent();
+        }
+    }
+
+    private Optional<ApiError> refuse(Rule rule, String problem) {
+        refusals++;
+        return Optional.of(new ApiError.InvalidRequest(
+                "records." + rule.part(), problem + ", or change the topic's " + rule.part() + ".schema.validation"));
+    }
+}

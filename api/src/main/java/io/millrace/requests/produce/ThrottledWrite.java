@@ -1,0 +1,85 @@
+package io.millrace.requests.produce;
+
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.security.quota.Throttle;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.Record;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The application of the produce quota to one request.
+ *
+ * <p>A request waits before it is validated and written, never afterwards. It waits for at most half of its timeout, so
+ * that the write has the other half. If that is not enough, it fails with QUOTA_EXCEEDED and has no effect. The broker
+ * keeps reading the connection, because it cannot see how long a request has waited in a socket buffer.
+ */
+final class ThrottledWrite {
+    /** The approximate heap size of a waiting request, without its payload. */
+    private static final int REQUEST_OVERHEAD_BYTES = 1 << 10;
+
+    /** The approximate heap overhead of a parsed record or header. */
+    private static final int RECORD_OVERHEAD_BYTES = 128;
+
+    /** The validation and the write. */
+    @FunctionalInterface
+    interface Write {
+        CompletionStage<ProduceResponse> run(boolean delayed);
+    }
+
+    private ThrottledWrite() {}
+
+    /**
+     * Runs the write when the quota allows it. The writes of a principal start in the order of these calls.
+     *
+     * @throws ApiException QUOTA_EXCEEDED if the request cannot wait long enough
+     */
+    static CompletionStage<ProduceResponse> start(
+            Throttle throttle, ProduceRequest request, long timeoutMillis, WriteContext context, Write write) {
+        int bytes = request.getSerializedSize();
+        if (throttle.tryAcquire(bytes)) {
+            return refundIfOutOfOrder(write.run(false), throttle, bytes);
+        }
+        long waitMillisMax = timeoutMillis / 2;
+        if (throttle.expectedWaitMillis() > waitMillisMax) {
+            throw throttle.exceeded();
+        }
+        CompletableFuture<Throttle.Turn> turn = new CompletableFuture<>();
+        CompletionStage<ProduceResponse> response = turn.thenCompose(ended -> {
+            if (!ended.admitted()) {
+                throw throttle.exceeded();
+            }
+            return refundIfOutOfOrder(write.run(true), throttle, bytes).thenApply(written -> written.toBuilder()
+                    .setThrottleMillis(ended.waitedMillis())
+                    .build());
+        });
+        throttle.enqueue(new Throttle.Waiter(bytes, heapBytes(request), waitMillisMax, context::isClosed, turn));
+        return response;
+    }
+
+    /**
+     * After a rejection, the next batches of an idempotent producer arrive before their predecessor. They would
+     * otherwise use up the quota without being written.
+     */
+    private static CompletionStage<ProduceResponse> refundIfOutOfOrder(
+            CompletionStage<ProduceResponse> response, Throttle throttle, int bytes) {
+        return response.whenComplete((written, thrown) -> {
+            if (thrown != null
+                    && ApiException.unwrap(thrown) instanceof ApiException failure
+                    && (failure.error() instanceof ApiError.OutOfOrderSequence
+                            || failure.error() instanceof ApiError.UnknownProducer)) {
+                throttle.refund(bytes);
+            }
+        });
+    }
+
+    static long heapBytes(ProduceRequest request) {
+        long objects = 0;
+        for (Record record : request.getRecords().getRecordsList()) {
+            objects += 1 + record.getHeadersCount();
+        }
+        return REQUEST_OVERHEAD_BYTES + request.getSerializedSize() + objects * RECORD_OVERHEAD_BYTES;
+    }
+}

@@ -1,0 +1,196 @@
+package io.millrace.requests.request;
+
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.security.Authorizer;
+import io.millrace.node.security.RunAs;
+import io.millrace.node.security.audit.AuditLog;
+import io.millrace.node.security.authorization.AclAuthorizer;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ErrorReason;
+import java.net.InetSocketAddress;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The operations' access to the {@link Authorizer} and the {@link AuditLog}. An operation checks access before it
+ * validates or looks up anything, so that a denial does not reveal whether a resource exists. Every check also throws
+ * SESSION_EXPIRED if the caller's session has ended. Thread-safe.
+ */
+public final class AccessControl {
+    private final Authorizer authorizer;
+    private final AuditLog audit;
+
+    public AccessControl(Authorizer authorizer, AuditLog audit) {
+        this.authorizer = authorizer;
+        this.audit = audit;
+    }
+
+    /** Returns the authorizer, for operations that report on the rights of a principal. */
+    public Authorizer authorizer() {
+        return authorizer;
+    }
+
+    /** Returns whether the caller may perform the operation. Listings use this to omit entries. It is not audited. */
+    public boolean allows(RequestContext caller, Operation operation, Resource resource) {
+        caller.session().checkValid();
+        return authorizer.allows(caller.principal(), address(caller), operation, resource);
+    }
+
+    /** Returns the caller as the owner of what it creates. */
+    public Owner owner(RequestContext caller) {
+        return Owner.of(caller.principal(), authorizer.isSuperUser(caller.principal()));
+    }
+
+    /** Returns the caller's identity for work that continues after its request. */
+    public RunAs runAs(RequestContext caller) {
+        Owner owner = owner(caller);
+        return owner.equals(Owner.NONE)
+                ? RunAs.NONE
+                : new RunAs(
+                        owner,
+                        AclAuthorizer.host(address(caller)),
+                        caller.session().mechanism());
+    }
+
+    /** Returns a filter for the names of the topics that the caller may describe. */
+    public Predicate<String> visibleTopics(RequestContext caller) {
+        return topic -> allows(caller, Operation.DESCRIBE, Resource.topic(topic));
+    }
+
+    /**
+     * Checks that the caller may perform the operation.
+     *
+     * @throws ApiException NOT_AUTHORIZED if it may not
+     */
+    public void require(RequestContext caller, Operation operation, Resource resource) {
+        if (!allows(caller, operation, resource)) {
+            throw deny(caller, operation, resource).asException();
+        }
+    }
+
+    /** Returns the denial for each of these topics that has one. Each distinct name is checked once. */
+    public Map<String, ApiError> deniedTopics(RequestContext caller, Operation operation, Stream<String> topics) {
+        Map<String, ApiError> denied = new LinkedHashMap<>();
+        topics.distinct().forEach(topic -> {
+            Resource resource = Resource.topic(topic);
+            if (!allows(caller, operation, resource)) {
+                denied.put(topic, deny(caller, operation, resource));
+            }
+        });
+        return denied;
+    }
+
+    /**
+     * Checks that the caller may perform the operation on all of these topics.
+     *
+     * @throws ApiException NOT_AUTHORIZED if it may not
+     */
+    public void requireTopics(RequestContext caller, Operation operation, Stream<String> topics) {
+        topics.distinct().forEach(topic -> require(caller, operation, Resource.topic(topic)));
+    }
+
+    /** Audits a denial and returns the error. Both name the source of a dead-letter topic if that is the cause. */
+    public ApiError deny(RequestContext caller, Operation operation, Resource resource) {
+        Resource denied = authorizer
+                .decide(caller.principal(), address(caller), operation, resource)
+                .deniedSource()
+                .orElse(resource);
+        audit.denied(caller.principal(), address(caller), operation, denied);
+        return new ApiError.NotAuthorized(operation.name(), denied.type().name(), denied.name());
+    }
+
+    /**
+     * Authorizes an administrative change, performs it, and audits its outcome before the returned stage completes.
+     *
+     * @param action the name in the audit log, such as {@code create-topic}
+     * @param details the arguments for the audit log, which must not contain secrets; see {@link AuditLog#change}
+     * @param change validates and performs the change; it may throw
+     * @throws ApiException NOT_AUTHORIZED if the caller may not perform the operation
+     */
+    public <T> CompletionStage<T> change(
+            RequestContext caller,
+            Operation operation,
+            Resource resource,
+            String action,
+            Map<String, ?> details,
+            Supplier<? extends CompletionStage<T>> change) {
+        require(caller, operation, resource);
+        return audited(caller, resource, action, details, change);
+    }
+
+    /** Like {@link #change}, for a change that the caller has already been authorized to make. */
+    public <T> CompletionStage<T> audited(
+            RequestContext caller,
+            Resource resource,
+            String action,
+            Map<String, ?> details,
+            Supplier<? extends CompletionStage<T>> change) {
+        CompletionStage<T> started;
+        try {
+            started = change.get();
+        } catch (RuntimeException e) {
+            record(caller, resource, action, details, e);
+            throw e;
+        }
+        // A listener may cancel the returned stage. That must not cancel the stage that writes the audit line.
+        return started.whenComplete((result, thrown) -> record(caller, resource, action, details, thrown))
+                .thenApply(result -> result);
+    }
+
+    /** Performs and audits an action that no ACL rule can allow. A denial names the operation ALL on the cluster. */
+    public <T> CompletionStage<T> asSuperUser(
+            RequestContext caller, String action, Map<String, ?> details, Supplier<? extends CompletionStage<T>> work) {
+        caller.session().checkValid();
+        if (!authorizer.isSuperUser(caller.principal())) {
+            throw deny(caller, Operation.ALL, Resource.CLUSTER).asException();
+        }
+        return audited(caller, Resource.CLUSTER, action, details, work);
+    }
+
+    public boolean isSuperUser(RequestContext caller) {
+        return authorizer.isSuperUser(caller.principal());
+    }
+
+    private void record(
+            RequestContext caller,
+            Resource resource,
+            String action,
+            Map<String, ?> details,
+            @Nullable Throwable thrown) {
+        Optional<ErrorReason> reason = Optional.ofNullable(thrown).map(AccessControl::reasonOf);
+        audit.change(
+                caller.principal(),
+                address(caller),
+                action,
+                resource,
+                details,
+                reason.map(AccessControl::outcomeOf).orElse(AuditLog.Outcome.SUCCESS),
+                reason.map(ErrorReason::name));
+    }
+
+    private static ErrorReason reasonOf(Throwable thrown) {
+        return ApiException.unwrap(thrown) instanceof ApiException expected
+                ? expected.error().reason()
+                : ErrorReason.INTERNAL_ERROR;
+    }
+
+    private static AuditLog.Outcome outcomeOf(ErrorReason reason) {
+        return switch (reason) {
+            case OUTCOME_UNKNOWN, REQUEST_TIMED_OUT, INTERNAL_ERROR -> AuditLog.Outcome.UNKNOWN;
+            default -> AuditLog.Outcome.FAILURE;
+        };
+    }
+
+    private static InetSocketAddress address(RequestContext caller) {
+        return caller.connection().remoteAddress();
+    }
+}

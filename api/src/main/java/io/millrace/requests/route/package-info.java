@@ -1,0 +1,5 @@
+/** The operations that manage routes. */
+@NullMarked
+package io.millrace.requests.route;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,227 @@
+package io.millrace.requests.share;
+
+import io.millrace.controller.metadata.TieringRules;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.ShareCommand.LeaseAction;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.share.MessageReader;
+import io.millrace.coordinator.share.state.Lease;
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.security.quota.Throttle;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordLimits;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.request.RequestContext;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One request for messages. It waits for the fetch quota, leases offsets, and reads their records. It holds neither
+ * leases nor response memory while it waits. A lease that it cannot deliver is returned without using up a retry.
+ */
+final class Acquisition {
+    private static final int BYTES_MAX = 1 << 20;
+
+    /** Lets one fetch cover a few small messages that are not adjacent. */
+    private static final int READ_BYTES_MIN = 16 << 10;
+
+    private static final int WAITER_HEAP_BYTES = 1 << 10;
+
+    /** A throttled request gets this fraction of a second's quota, so that a principal's consumers take turns. */
+    private static final int TURNS_PER_SECOND = 10;
+
+    private final ShareBackend backend;
+    private final ShareSubscriber member;
+    private final Map<Long, String> topicNames;
+    private final boolean isTiered;
+    private final AcquireLimits limits;
+    private final RequestContext caller;
+    private final ResponseMemoryPool.Reservation memory;
+    private final @Nullable Throttle throttle;
+    private final long deadlineMillis;
+
+    /** The estimate that the quota was charged and that is not settled yet. One stage at a time accesses it. */
+    private long prepaidBytes;
+
+    Acquisition(
+            ShareBackend backend,
+            ShareSubscriber member,
+            List<TopicMetadata> topics,
+            AcquireLimits limits,
+            RequestContext caller,
+            ResponseMemoryPool.Reservation memory) {
+        this.backend = backend;
+        this.member = member;
+        this.topicNames = topics.stream().collect(Collectors.toMap(TopicMetadata::id, TopicMetadata::name));
+        this.isTiered = topics.stream().anyMatch(TieringRules::isTiered);
+        this.limits = limits;
+        this.caller = caller;
+        this.memory = memory;
+        this.throttle = backend.fetchQuota().of(caller.principal());
+        this.deadlineMillis = backend.deadline(caller, limits.waitMillis());
+    }
+
+    CompletionStage<List<Delivery>> start() {
+        Throttle quota = throttle;
+        if (quota == null || quota.tryAcquire(0)) {
+            return lease(quota == null ? BYTES_MAX : quota.bytesPerSecond(), limits.waitMillis());
+        }
+        // The wait for the quota comes first, because leases would expire during it and use up retries.
+        long estimate = Math.min(BYTES_MAX, quota.bytesPerSecond());
+        CompletableFuture<Throttle.Turn> turn = new CompletableFuture<>();
+        CompletionStage<List<Delivery>> result = turn.thenCompose(ended -> {
+            if (!ended.admitted()) {
+                return CompletableFuture.completedFuture(List.of());
+            }
+            prepaidBytes = estimate;
+            return lease(quota.bytesPerSecond() / TURNS_PER_SECOND, 0);
+        });
+        quota.enqueue(new Throttle.Waiter(estimate, WAITER_HEAP_BYTES, limits.waitMillis(), () -> false, turn));
+        return result.whenComplete((deliveries, thrown) -> quota.refund(prepaidBytes));
+    }
+
+    private CompletionStage<List<Delivery>> lease(long quotaBytes, long waitMillis) {
+        int bytesMax = memory.reserve((int) Math.max(1, Math.min(quotaBytes, Math.min(limits.bytesMax(), BYTES_MAX))));
+        memory.release(); // only the available size is needed before the wait
+        var request = ShareCommand.Acquire.newBuilder()
+                .setMemberId(member.memberId())
+                .addAllTopicIds(topicNames.keySet())
+                .setMessagesMax(limits.messagesMax())
+                .setBytesMax(bytesMax)
+                .setSessionId(member.sessionId());
+        limits.partitions().stream()
+                .map(SharedPartition::key)
+                .distinct()
+                .forEach(key -> request.addPartitions(CommonMessages.encode(key)));
+        return backend.coordinators(caller)
+                .acquire(member.group(), request, waitMillis, deadlineMillis)
+                .thenCompose(acquired ->
+                        acquired.getRunsCount() == 0 ? CompletableFuture.completedFuture(List.of()) : read(acquired));
+    }
+
+    private CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
+        int bytesMax = Math.max(READ_BYTES_MIN, acquired.getSizeBytes());
+        List<Lease> leases = Lease.listOf(acquired);
+        // A lease that expired during a slow download would use up a retry.
+        OptionalLong timeoutMillis = isTiered ? OptionalLong.of(acquired.getLeaseMillis() / 2) : OptionalLong.empty();
+        return CompletableFuture.completedFuture(leases)
+                .thenComposeAsync(
+                        wanted -> {
+                            memory.resize(bytesMax);
+                            wanted.sort(Comparator.comparingLong(
+                                    lease -> lease.location().offset()));
+                            return new MessageReader(backend.reader(), acquired.getReadCommitted())
+                                    .read(wanted.stream().map(Lease::location).toList(), bytesMax, timeoutMillis);
+                        },
+                        backend.executor())
+                .thenApply(records -> {
+                    admit(records);
+                    return deliveries(leases, acquired.getLeaseMillis(), records);
+                })
+                .whenComplete((deliveries, thrown) -> {
+                    if (thrown != null) {
+                        boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known
+                                && known.error() instanceof ApiError.RequestTimedOut;
+                        endLeases(backend, member, caller, leases, unreadable ? Action.UNREADABLE : Action.RETURN);
+                    }
+                });
+    }
+
+    /** Checks the caller's rights again, and charges the records to its memory and quota. */
+    private void admit(List<MessageReader.Outcome> records) {
+        if (records.stream().allMatch(MessageReader.Missing.UNREAD::equals)) {
+            throw new ApiError.RequestTimedOut().asException(); // no partition could be read, so the caller must pause
+        }
+        // A right may have been revoked while the request waited.
+        backend.access().require(caller, Operation.READ, Resource.group(member.group()));
+        backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
+        long bytes = 0;
+        long objects = 0;
+        for (MessageReader.Outcome outcome : records) {
+            if (outcome instanceof MessageReader.Found found) {
+                bytes += InternalProducer.sizeOf(found.record()) - RecordBatch.HEADER_SIZE;
+                objects += 1 + found.record().headers().size();
+            }
+        }
+        memory.resize(bytes + objects * RecordLimits.OBJECT_BYTES);
+        long prepaid = prepaidBytes;
+        prepaidBytes = 0;
+        if (throttle != null && !throttle.settle(prepaid, bytes)) {
+            throw throttle.exceeded();
+        }
+    }
+
+    /**
+     * Groups the records by partition, and ends the leases without a record. A message is lost only if its partition
+     * has confirmed that the record is gone. Any other message is delivered later.
+     */
+    private List<Delivery> deliveries(List<Lease> leases, int leaseMillis, List<MessageReader.Outcome> records) {
+        Map<PartitionKey, Delivery> deliveries = new TreeMap<>();
+        List<Lease> unread = new ArrayList<>();
+        List<Lease> lost = new ArrayList<>();
+        for (int i = 0; i < leases.size(); i++) {
+            Lease lease = leases.get(i);
+            if (!(records.get(i) instanceof MessageReader.Found found)) {
+                (records.get(i) == MessageReader.Missing.DELETED ? lost : unread).add(lease);
+                continue;
+            }
+            Delivery delivery = deliveries.computeIfAbsent(
+                    lease.location().partition(),
+                    key -> new Delivery(
+                            targetOf(key), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), leaseMillis));
+            delivery.records().add(found.record());
+            delivery.deliveryCounts().add(lease.deliveryCount());
+            delivery.stamps().add(found.stamp());
+        }
+        endLeases(backend, member, caller, lost, Action.LOST);
+        endLeases(backend, member, caller, unread, Action.UNREADABLE);
+        return List.copyOf(deliveries.values());
+    }
+
+    private SharedPartition targetOf(PartitionKey key) {
+        return new SharedPartition(
+                Objects.requireNonNull(topicNames.get(key.topicId())), key.topicId(), key.partition());
+    }
+
+    /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */
+    static void endLeases(
+            ShareBackend backend, ShareSubscriber member, RequestContext caller, List<Lease> leases, Action action) {
+        if (leases.isEmpty()) {
+            return;
+        }
+        // The action names the delivery, so a late one cannot end the lease that follows an expiry.
+        record Batch(PartitionKey partition, int deliveryCount) {}
+        Map<Batch, List<Long>> batches = leases.stream()
+                .collect(Collectors.groupingBy(
+                        lease -> new Batch(lease.location().partition(), lease.deliveryCount()),
+                        Collectors.mapping(lease -> lease.location().offset(), Collectors.toList())));
+        List<LeaseAction> actions = new ArrayList<>();
+        batches.forEach((batch, offsets) -> actions.add(LeaseAction.newBuilder()
+                .setPartition(CommonMessages.encode(batch.partition()))
+                .addAllOffsets(offsets)
+                .setAction(action)
+                .setDeliveryCount(batch.deliveryCount())
+                .build()));
+        long deadline = backend.nowMillis().getAsLong()
+                + backend.timeouts().defaultTimeout().toMillis();
+        var unused = backend.coordinators(caller)
+                .settle(member.group(), member.memberId(), actions, /* kafka= */ false, deadline);
+    }
+}

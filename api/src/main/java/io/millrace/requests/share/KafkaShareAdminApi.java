@@ -1,0 +1,148 @@
+package io.millrace.requests.share;
+
+import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
+
+import io.millrace.controller.setting.SettingCatalog;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupSummary;
+import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.request.RequestContext;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * The administration of share groups by Kafka's rules, in which a group's settings can exist without the group.
+ * Thread-safe.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed
+ * field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
+public final class KafkaShareAdminApi {
+    public static final SettingCatalog SETTINGS = ShareSettings.CATALOG;
+
+    /** The value of each setting in a new group of a Kafka client. */
+    public static final Map<String, String> DEFAULTS =
+            ShareSettings.of(ShareSettings.KAFKA).values();
+
+    /** @param values all settings, including defaults */
+    public record GroupSettings(Map<String, String> values, Set<String> overridden) {}
+
+    /** @param hosts the address of each member by its id; empty for other clients than Kafka's */
+    public record FoundGroup(ShareGroupDescription description, Map<String, String> hosts) {}
+
+    private final ShareBackend backend;
+    private final AccessControl access;
+    private final ShareAdminApi admin;
+
+    KafkaShareAdminApi(ShareBackend backend, ShareAdminApi admin) {
+        this.backend = backend;
+        this.access = backend.access();
+        this.admin = admin;
+    }
+
+    /**
+     * Returns the member count of each group that this broker coordinates and on which the caller has {@code DESCRIBE}.
+     * {@code DESCRIBE} on the cluster shows all of them.
+     */
+    public CompletionStage<Map<String, Integer>> listLocal(RequestContext caller) {
+        boolean seesAll = access.allows(caller, Operation.DESCRIBE, Resource.CLUSTER);
+        Predicate<ShareGroupSummary> visible =
+                it -> seesAll || access.allows(caller, Operation.DESCRIBE, Resource.group(it.getGroup()));
+        return backend.coordinators()
+                .list(backend.leaders()::isLedHere, /* kafka= */ true, backend.deadline(caller))
+                .thenApplyAsync(
+                        groups -> groups.stream()
+                                .filter(visible)
+                                .collect(Collectors.toMap(ShareGroupSummary::getGroup, ShareGroupSummary::getMembers)),
+                        backend.executor());
+    }
+
+    /**
+     * Describes a group, without the topics that the caller may not describe. Requires {@code DESCRIBE} on the group.
+     * Fails with {@code UNKNOWN_GROUP}, also if only the group's settings exist.
+     */
+    public CompletionStage<FoundGroup> describe(String name, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DESCRIBE, name);
+        return backend.coordinators()
+                .describe(name, backend.deadline(caller))
+                .thenComposeAsync(
+                        group -> {
+                            if (group.getSettingsOnly()) {
+                                throw new ApiError.UnknownGroup(name).asException();
+                            }
+                            Map<String, String> hosts = new HashMap<>();
+                            for (ShareReply.MemberSummary summary : group.getMembersList()) {
+                                hosts.put(summary.getMember().getMemberId(), summary.getHost());
+                            }
+                            return admin.describe(name, group, caller).thenApply(found -> new FoundGroup(found, hosts));
+                        },
+                        backend.executor());
+    }
+
+    /**
+     * Returns a group's settings, or the defaults if the group is unknown. Requires {@code DESCRIBE} or
+     * {@code DESCRIBE_CONFIGS} on the group.
+     */
+    public CompletionStage<GroupSettings> settings(String group, RequestContext caller) {
+        boolean mayDescribe = access.allows(caller, Operation.DESCRIBE, Resource.group(group));
+        backend.requireGroup(caller, mayDescribe ? Operation.DESCRIBE : Operation.DESCRIBE_CONFIGS, group);
+        var defaults =
+                ShareReply.Described.newBuilder().putAllSettings(DEFAULTS).build();
+        return backend.coordinators()
+                .describeOr(defaults, group, backend.deadline(caller))
+                .thenApply(found -> new GroupSettings(
+                        new TreeMap<>(found.getSettingsMap()), new TreeSet<>(found.getOverriddenList())));
+    }
+
+    /**
+     * Changes a group's settings, or only validates the change. Requires {@code ALTER_CONFIGS} on the group. Fails with
+     * {@code TOO_MANY_GROUPS}, {@code INVALID_REQUEST} for an unknown setting or an invalid value, or
+     * {@code UNKNOWN_GROUP} if the group does not exist and nothing is set.
+     */
+    public CompletionStage<Void> alter(
+            String group,
+            Map<String, String> changes,
+            List<String> reset,
+            boolean validateOnly,
+            RequestContext caller) {
+        backend.requireGroup(caller, Operation.ALTER_CONFIGS, group);
+        if (validateOnly) {
+            ShareCoordinatorClient.validate(changes, reset);
+            return CompletableFuture.completedFuture(null);
+        }
+        Map<String, ?> details = Map.of("settings", changes, "reset", reset);
+        return access.audited(
+                caller, Resource.group(group), "alter-share-group", details, () -> backend.coordinators(caller)
+                        .alter(kafkaCommand(group), changes, reset, backend.deadline(caller))
+                        .thenAccept(done -> {}));
+    }
+
+    /**
+     * Deletes a group. If it has Kafka's defaults, its settings remain. Requires {@code DELETE} on the group. Fails
+     * with {@code UNKNOWN_GROUP} or {@code GROUP_NOT_EMPTY}.
+     */
+    public CompletionStage<Void> delete(String group, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DELETE, group);
+        var command = kafkaCommand(group).setDelete(ShareCommand.Delete.getDefaultInstance());
+        return access.audited(
+                caller, Resource.group(group), "delete-share-group", Map.of(), () -> backend.coordinators()
+                        .send(command, backend.deadline(caller))
+                        .thenAccept(done -> {}));
+    }
+}

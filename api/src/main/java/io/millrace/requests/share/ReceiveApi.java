@@ -1,0 +1,57 @@
+package io.millrace.requests.share;
+
+import akka.NotUsed;
+import akka.stream.javadsl.Source;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.protocol.v1.ReceiveRequest;
+import io.millrace.protocol.v1.ReceiveResponse;
+import io.millrace.requests.consume.OpenStreams;
+import io.millrace.requests.memory.ResponseBacklog;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.request.RequestContext;
+
+/** The implementation of {@code QueueService.Receive}. Thread-safe. */
+public final class ReceiveApi {
+    /** The heap per stream, which is several times what an idle one needs. */
+    private static final int HEAP_BYTES_PER_STREAM = 128 << 10;
+
+    private final ShareApi shares;
+    private final OpenStreams streams;
+
+    ReceiveApi(AccessControl access, ShareApi shares) {
+        this.shares = shares;
+        this.streams = new OpenStreams(
+                "receive_streams", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM, access::owner);
+    }
+
+    /**
+     * Serves one stream of a consumer in a share group. Requires {@code READ} on the group and on the subscribed
+     * topics.
+     *
+     * <p>The stream retries temporary errors, and ends with one only if its heartbeats have failed for 15 seconds or if
+     * it cannot leave the group. It also ends with the other errors of {@link ShareApi#heartbeat}, with
+     * {@code UNKNOWN_TOPIC}, with {@code OVERLOADED} if there are too many streams, with {@code BROKER_NOT_READY} at
+     * shutdown, or with the failure of the requests.
+     *
+     * @param memory the account for the records, which the listener closes when it holds no more responses
+     * @param backlog accounts for waiting settlements and their unsent results
+     */
+    public Source<ReceiveResponse, NotUsed> receive(
+            Source<ReceiveRequest, NotUsed> requests,
+            RequestContext caller,
+            ResponseMemoryPool.Account memory,
+            ResponseBacklog backlog) {
+        return requests.via(new ReceiveStage(shares, caller, memory, backlog, streams));
+    }
+
+    /** Fails all current and future streams with {@code BROKER_NOT_READY}. Their consumers keep their leases. */
+    public void stop() {
+        var unused = streams.stop();
+    }
+
+    /** Returns the limit on open streams. */
+    public Capacity capacity() {
+        return streams.capacity();
+    }
+}

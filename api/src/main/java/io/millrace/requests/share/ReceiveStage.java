@@ -1,0 +1,356 @@
+package io.millrace.requests.share;
+
+import akka.stream.Attributes;
+import akka.stream.FlowShape;
+import akka.stream.Inlet;
+import akka.stream.Outlet;
+import akka.stream.stage.AsyncCallback;
+import akka.stream.stage.GraphStage;
+import akka.stream.stage.GraphStageLogic;
+import akka.stream.stage.InHandler;
+import akka.stream.stage.OutHandler;
+import akka.stream.stage.TimerGraphStageLogic;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.protocol.v1.QueueSubscribed;
+import io.millrace.protocol.v1.QueueSubscription;
+import io.millrace.protocol.v1.ReceiveRequest;
+import io.millrace.protocol.v1.ReceiveResponse;
+import io.millrace.protocol.v1.Settlement;
+import io.millrace.requests.consume.OpenStreams;
+import io.millrace.requests.memory.ResponseBacklog;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.request.RequestContext;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The stream stage of one {@code Receive} call. It has at most one heartbeat, one acquisition and one batch of
+ * settlements in flight. It acquires messages only while the client has credits and reads its responses. It outlives a
+ * broken stream until it has returned the messages that it could not send.
+ */
+final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveResponse>> {
+    /** The resolution of heartbeats and retry delays. */
+    private static final Duration TICK = Duration.ofMillis(250);
+
+    private static final int HEARTBEAT_TICKS = 12;
+
+    /** How long a stream may last without a subscription, or with failing heartbeats. */
+    private static final int TIMEOUT_TICKS = 60;
+
+    private static final long ACQUIRE_WAIT_MILLIS = 2_000;
+    private static final long REQUEST_TIMEOUT_MILLIS = 10_000;
+    private static final int CREDITS_MAX = 1_000_000;
+
+    private final Inlet<ReceiveRequest> in = Inlet.create("requests");
+    private final Outlet<ReceiveResponse> out = Outlet.create("responses");
+    private final FlowShape<ReceiveRequest, ReceiveResponse> shape = FlowShape.of(in, out);
+    private final ShareApi shares;
+    private final RequestContext caller;
+    private final ResponseMemoryPool.Account memory;
+    private final ResponseBacklog backlog;
+    private final OpenStreams streams;
+
+    ReceiveStage(
+            ShareApi shares,
+            RequestContext caller,
+            ResponseMemoryPool.Account memory,
+            ResponseBacklog backlog,
+            OpenStreams streams) {
+        this.shares = shares;
+        this.caller = caller.withTimeoutMillis(REQUEST_TIMEOUT_MILLIS); // not the deadline of the whole stream
+        this.memory = memory;
+        this.backlog = backlog;
+        this.streams = streams;
+    }
+
+    @Override
+    public FlowShape<ReceiveRequest, ReceiveResponse> shape() {
+        return shape;
+    }
+
+    @Override
+    public GraphStageLogic createLogic(Attributes attributes) {
+        return new Logic();
+    }
+
+    /** Returns whether the stream retries after an error. A heartbeat creates an unknown group again. */
+    private static boolean isTransient(ApiError error) {
+        return error instanceof ApiError.UnknownGroup
+                || error instanceof ApiError.OutcomeUnknown
+                || !error.describe().retryDelay().isZero();
+    }
+
+    private enum Phase {
+        JOINING,
+        /** The client has not been notified yet. */
+        JOINED,
+        ACTIVE,
+        LEAVING,
+        LEFT
+    }
+
+    private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
+        private final CompletableFuture<Void> ended = new CompletableFuture<>();
+        private final SettlementQueue settlements = new SettlementQueue();
+
+        /** Runs results inside the stage. Futures complete on other threads, and must not touch its fields. */
+        private final AsyncCallback<Runnable> events = createAsyncCallback(event -> {
+            event.run();
+            advance();
+        });
+
+        /** The memory of the messages that are being acquired, are unsent, or were in the latest response. */
+        private final ResponseMemoryPool.Reservation reservation = memory.newReservation();
+
+        /** Null until the client has subscribed. */
+        private @Nullable ShareSubscriber subscriber;
+
+        private Phase phase = Phase.JOINING;
+
+        /** Leased messages that the client has not seen. They are either sent or returned. */
+        private List<Delivery> unsent = List.of();
+
+        /** At least the number of messages that are unsent or being acquired. */
+        private int credits;
+
+        private boolean heartbeatInFlight;
+        private boolean acquireInFlight;
+        private long ticks;
+        private long lastHeartbeatTick;
+        private long nextHeartbeatTick;
+        private long nextAcquireTick;
+
+        Logic() {
+            super(shape);
+            setHandler(in, this);
+            setHandler(out, this);
+        }
+
+        @Override
+        public void preStart() {
+            // An acquisition can complete after both ports have closed, and its leases must be returned.
+            setKeepGoing(true);
+            try {
+                streams.add(
+                        caller,
+                        ended,
+                        () -> events.invoke(() -> abort(ApiError.BrokerNotReady.STOPPING.asException())));
+            } catch (ApiException full) {
+                failStage(full);
+                return;
+            }
+            scheduleWithFixedDelay("tick", TICK, TICK);
+            pull(in);
+        }
+
+        @Override
+        public void onPush() {
+            ReceiveRequest request = grab(in);
+            try {
+                if (request.hasSubscribe() != (subscriber == null)) {
+                    throw invalidSubscription("must be set in the first request, and only there");
+                } else if (request.hasSubscribe()) {
+                    QueueSubscription given = request.getSubscribe();
+                    String id =
+                            given.getMemberId().isEmpty() ? UUID.randomUUID().toString() : given.getMemberId();
+                    subscriber = new ShareSubscriber(given.getGroup(), id, given.getClientId(), given.getTopicsList());
+                }
+                credits = (int) Math.min(CREDITS_MAX, credits + Integer.toUnsignedLong(request.getCredits()));
+                settlements.add(request);
+            } catch (ApiException e) {
+                abort(e);
+            }
+            advance();
+        }
+
+        @Override
+        public void onUpstreamFinish() {
+            if (subscriber == null) {
+                abort(invalidSubscription("is missing; send it in the first request"));
+            }
+            advance();
+        }
+
+        @Override
+        public void onUpstreamFailure(Throwable cause) {
+            abort(cause);
+            advance();
+        }
+
+        @Override
+        public void onPull() {
+            if (!acquireInFlight && unsent.isEmpty()) {
+                reservation.release(); // demand shows that the previous response was sent
+            }
+            advance();
+        }
+
+        @Override
+        public void onDownstreamFinish(Throwable cause) {
+            abort(cause);
+            advance();
+        }
+
+        @Override
+        public void onTimer(Object key) {
+            ticks++;
+            if (subscriber == null && ticks >= TIMEOUT_TICKS) {
+                abort(invalidSubscription(
+                        "did not arrive within " + TICK.toMillis() * TIMEOUT_TICKS + " ms; send it first"));
+            }
+            advance();
+        }
+
+        @Override
+        public void postStop() {
+            ended.complete(null);
+        }
+
+        private ApiException invalidSubscription(String problem) {
+            return new ApiError.InvalidRequest("subscribe", problem).asException();
+        }
+
+        /** Ends the stream without leaving the group, so that the client can settle its leases on a new stream. */
+        private void abort(Throwable cause) {
+            if (!isClosed(out)) {
+                fail(out, cause);
+            }
+            cancel(in);
+        }
+
+        /** Does whatever the current state allows. Every event ends with it. */
+        private void advance() {
+            ShareSubscriber member = subscriber;
+            if (member != null && isClosed(in) && !unsent.isEmpty()) {
+                shares.returnUnsent(member, unsent, caller);
+                unsent = List.of();
+            }
+            if (isClosed(out)) {
+                if (!acquireInFlight) {
+                    completeStage();
+                }
+            } else if (member != null) {
+                respond(member);
+                startRequests(member);
+                backlog.setCount((int) (settlements.heapBytes() >> 10)); // the backlog charges 1 KiB per entry
+                if (phase == Phase.LEFT && !settlements.hasResults()) {
+                    complete(out);
+                    advance();
+                } else if (!isClosed(in) && !hasBeenPulled(in) && !settlements.isFull()) {
+                    pull(in);
+                }
+            }
+        }
+
+        private void respond(ShareSubscriber member) {
+            if (!isAvailable(out) || (phase != Phase.JOINED && unsent.isEmpty() && !settlements.hasResults())) {
+                return;
+            }
+            ReceiveResponse.Builder response = ReceiveResponse.newBuilder().addAllResults(settlements.takeResults());
+            if (phase == Phase.JOINED) {
+                response.setSubscribed(QueueSubscribed.newBuilder().setMemberId(member.memberId()));
+                phase = Phase.ACTIVE;
+            }
+            for (Delivery delivery : unsent) {
+                response.addMessages(ShareConversions.toProto(delivery));
+                credits -= delivery.records().size();
+            }
+            unsent = List.of();
+            push(out, response.build());
+        }
+
+        private void startRequests(ShareSubscriber member) {
+            if ((phase == Phase.JOINING || !isClosed(in)) && !heartbeatInFlight && ticks >= nextHeartbeatTick) {
+                heartbeat(member);
+            }
+            if (phase != Phase.ACTIVE) {
+                return;
+            }
+            List<Settlement> batch = settlements.nextBatch();
+            if (!batch.isEmpty()) {
+                send(
+                        () -> shares.settle(member.group(), member.memberId(), batch, /* kafka= */ false, caller),
+                        settlements::complete,
+                        this::abort);
+            }
+            if (!isClosed(in)) {
+                if (credits > 0 && isAvailable(out) && !acquireInFlight && ticks >= nextAcquireTick) {
+                    acquire(member);
+                }
+            } else if (settlements.isSettled() && !heartbeatInFlight) {
+                // Leaving earlier would return the leases that are being settled, or let a late heartbeat rejoin.
+                phase = Phase.LEAVING;
+                send(
+                        () -> shares.leave(member.group(), member.memberId(), /* keepsLeases= */ false, caller),
+                        left -> phase = Phase.LEFT,
+                        this::abort);
+            }
+        }
+
+        private void heartbeat(ShareSubscriber member) {
+            heartbeatInFlight = true;
+            send(
+                    () -> {
+                        shares.requireTopics(member, caller);
+                        return shares.heartbeat(member, caller);
+                    },
+                    ready -> {
+                        heartbeatInFlight = false;
+                        nextHeartbeatTick = ticks + (ready ? HEARTBEAT_TICKS : 1);
+                        lastHeartbeatTick = ticks;
+                        phase = ready && phase == Phase.JOINING ? Phase.JOINED : phase;
+                    },
+                    thrown -> {
+                        heartbeatInFlight = false;
+                        nextHeartbeatTick = ticks + 1;
+                        if (ticks - lastHeartbeatTick >= TIMEOUT_TICKS) {
+                            abort(thrown); // another broker may be able to reach the coordinator
+                        } else {
+                            abortUnlessTransient(thrown);
+                        }
+                    });
+        }
+
+        private void acquire(ShareSubscriber member) {
+            acquireInFlight = true;
+            AcquireLimits limits = new AcquireLimits(List.of(), credits, Integer.MAX_VALUE, ACQUIRE_WAIT_MILLIS);
+            send(
+                    () -> shares.acquire(member, limits, caller, reservation),
+                    deliveries -> {
+                        acquireInFlight = false;
+                        unsent = deliveries;
+                    },
+                    thrown -> {
+                        acquireInFlight = false;
+                        nextAcquireTick = ticks + 1;
+                        nextHeartbeatTick = ticks; // the coordinator may have changed
+                        abortUnlessTransient(thrown);
+                    });
+        }
+
+        private void abortUnlessTransient(Throwable thrown) {
+            if (!(thrown instanceof ApiException known && isTransient(known.error()))) {
+                abort(thrown);
+            }
+        }
+
+        private <R> void send(Supplier<CompletionStage<R>> request, Consumer<R> onResult, Consumer<Throwable> onError) {
+            var unused = CompletableFuture.completedFuture(request)
+                    .thenCompose(Supplier::get)
+                    .whenComplete((result, thrown) -> events.invoke(() -> {
+                        if (thrown == null) {
+                            onResult.accept(result);
+                        } else {
+                            onError.accept(ApiException.unwrap(thrown));
+                        }
+                    }));
+        }
+    }
+}

@@ -1,0 +1,203 @@
+package io.millrace.requests.share;
+
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.requests.group.GroupRequestValidator.checkName;
+
+import io.millrace.common.dispatch.Tenant;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
+import io.millrace.protocol.v1.AlterShareGroupResponse;
+import io.millrace.protocol.v1.DeleteShareGroupRequest;
+import io.millrace.protocol.v1.DeleteShareGroupResponse;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
+import io.millrace.protocol.v1.ListShareGroupsRequest;
+import io.millrace.protocol.v1.ListShareGroupsResponse;
+import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupSummary;
+import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.request.RequestContext;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+
+/**
+ * The administration of share groups ({@code queues.proto}). Thread-safe.
+ *
+ * <p>Any operation can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A
+ * malformed field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
+public final class ShareAdminApi {
+
+    /** Enough to read past transaction markers. */
+    private static final int OLDEST_READ_BYTES = 4096;
+
+    private final ShareBackend backend;
+    private final AccessControl access;
+    private final ShareCoordinatorClient coordinators;
+
+    ShareAdminApi(ShareBackend backend) {
+        this.backend = backend;
+        this.access = backend.access();
+        this.coordinators = backend.coordinators();
+    }
+
+    public KafkaShareAdminApi forKafka() {
+        return new KafkaShareAdminApi(backend, this);
+    }
+
+    /**
+     * Lists the groups on which the caller has {@code DESCRIBE}, in name order. Fails if any coordinator is
+     * unavailable.
+     */
+    public CompletionStage<ListShareGroupsResponse> listShareGroups(
+            ListShareGroupsRequest request, RequestContext caller) {
+        Predicate<ShareGroupSummary> visible =
+                it -> access.allows(caller, Operation.DESCRIBE, Resource.group(it.getGroup()));
+        return coordinators
+                .list(coordinator -> true, /* kafka= */ false, backend.deadline(caller))
+                .thenApplyAsync(
+                        groups -> ListShareGroupsResponse.newBuilder()
+                                .addAllGroups(groups.stream().filter(visible).toList())
+                                .build(),
+                        backend.executor());
+    }
+
+    /**
+     * Returns a group's settings, members and backlog, without the topics that the caller may not describe. Requires
+     * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP}. An unavailable partition causes no error, but
+     * its backlog may be too low.
+     */
+    public CompletionStage<ShareGroupDescription> describeShareGroup(
+            DescribeShareGroupRequest request, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
+        return coordinators
+                .describe(request.getGroup(), backend.deadline(caller))
+                .thenComposeAsync(
+                        group -> describe(request.getGroup(), group, request.getIncludeOldestAge(), caller),
+                        Tenant.current().on(backend.executor()));
+    }
+
+    /**
+     * Changes a group's settings and returns all of them. Creates the group if necessary. Requires
+     * {@code ALTER_CONFIGS} on the group. Fails with {@code TOO_MANY_GROUPS}, or with {@code INVALID_REQUEST} for an
+     * unknown setting or an invalid value.
+     */
+    public CompletionStage<AlterShareGroupResponse> alterShareGroup(
+            AlterShareGroupRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        Map<String, ?> details = Map.of("settings", request.getSettingsMap(), "reset", request.getResetList());
+        return access.change(
+                caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
+                    checkName("group", group);
+                    return backend.coordinators(caller)
+                            .alter(
+                                    command(group),
+                                    request.getSettingsMap(),
+                                    request.getResetList(),
+                                    backend.deadline(caller))
+                            .thenApply(altered -> AlterShareGroupResponse.newBuilder()
+                                    .putAllSettings(new TreeMap<>(altered.getSettingsMap()))
+                                    .build());
+                });
+    }
+
+    /**
+     * Deletes a group. Its dead letters stay in their topics. Requires {@code DELETE} on the group. Fails with
+     * {@code UNKNOWN_GROUP} or {@code GROUP_NOT_EMPTY}.
+     */
+    public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(
+            DeleteShareGroupRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        return access.change(caller, Operation.DELETE, Resource.group(group), "delete-share-group", Map.of(), () -> {
+            checkName("group", group);
+            return coordinators
+                    .send(command(group).setDelete(ShareCommand.Delete.getDefaultInstance()), backend.deadline(caller))
+                    .thenApply(done -> DeleteShareGroupResponse.getDefaultInstance());
+        });
+    }
+
+    CompletionStage<ShareGroupDescription> describe(String name, ShareReply.Described group, RequestContext caller) {
+        return describe(name, group, /* withAge= */ false, caller);
+    }
+
+    private CompletionStage<ShareGroupDescription> describe(
+            String name, ShareReply.Described group, boolean withAge, RequestContext caller) {
+        ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
+                .setGroup(name)
+                .putAllSettings(new TreeMap<>(group.getSettingsMap()))
+                .setPaused(group.getPaused())
+                .setCoordinator(group.getCoordinator());
+        for (ShareReply.MemberSummary member : group.getMembersList()) {
+            List<String> topics = member.getTopicIdsList().stream()
+                    .flatMap(id -> visibleName(id, caller).stream())
+                    .toList();
+            description.addMembers(member.getMember().toBuilder().addAllTopics(topics));
+        }
+        Map<ShareReply.PartitionProgress, CompletableFuture<ShareGroupPartition>> partitions = new LinkedHashMap<>();
+        boolean readCommitted = ShareSettings.of(group.getSettingsMap()).readCommitted();
+        for (ShareReply.PartitionProgress progress : group.getPartitionsList()) {
+            visibleName(progress.getPartition().getTopicId(), caller)
+                    .ifPresent(topic -> partitions.put(
+                            progress,
+                            withBacklog(topic, progress, readCommitted).toCompletableFuture()));
+        }
+        return CompletableFuture.allOf(partitions.values().toArray(CompletableFuture<?>[]::new))
+                .thenComposeAsync(
+                        done -> {
+                            List<OldestMessage.Candidate> candidates = new ArrayList<>();
+                            partitions.forEach((progress, partition) -> {
+                                description.addPartitions(partition.join());
+                                if (withAge && partition.join().getBacklog() > 0) {
+                                    candidates.add(candidate(progress, partition.join(), readCommitted));
+                                }
+                            });
+                            return OldestMessage.addAge(description, candidates, System.currentTimeMillis());
+                        },
+                        Tenant.current().on(backend.executor()));
+    }
+
+    private OldestMessage.Candidate candidate(
+            ShareReply.PartitionProgress progress, ShareGroupPartition partition, boolean readCommitted) {
+        PartitionKey key = CommonMessages.decode(progress.getPartition());
+        long start = partition.getStartOffset();
+        long unread = partition.getBacklog() - progress.getSummary().getBacklog();
+        return new OldestMessage.Candidate(progress.getScannedOffset() - start + unread, () -> backend.reader()
+                .withIsolation(readCommitted)
+                .read(key, start, 1, OLDEST_READ_BYTES, 0, OldestMessage::timestampOf));
+    }
+
+    /** If the partition is unavailable, the backlog counts only the messages that the coordinator has read. */
+    private CompletionStage<ShareGroupPartition> withBacklog(
+            String topic, ShareReply.PartitionProgress progress, boolean readCommitted) {
+        return backend.reader()
+                .offsets(CommonMessages.decode(progress.getPartition()))
+                .thenApply(log -> (readCommitted ? log.lastStableOffset() : log.highWatermark())
+                        - Math.max(log.logStartOffset(), progress.getScannedOffset()))
+                .exceptionally(unavailable -> 0L)
+                .thenApply(unread -> progress.getSummary().toBuilder()
+                        .setTopic(topic)
+                        .setBacklog(progress.getSummary().getBacklog() + Math.max(0, unread))
+                        .build());
+    }
+
+    private Optional<String> visibleName(long topicId, RequestContext caller) {
+        return backend.topics().topicWithId(topicId).map(TopicMetadata::name).filter(access.visibleTopics(caller));
+    }
+}

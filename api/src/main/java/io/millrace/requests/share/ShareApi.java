@@ -1,0 +1,298 @@
+package io.millrace.requests.share;
+
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.requests.group.GroupRequestValidator.check;
+import static io.millrace.requests.group.GroupRequestValidator.checkName;
+import static io.millrace.requests.group.GroupRequestValidator.checkOptional;
+import static io.millrace.requests.group.GroupRequestValidator.checkTopics;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.ShareCommand.LeaseAction;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.coordinator.share.state.Lease;
+import io.millrace.coordinator.share.state.MessageLocation;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.v1.Settlement;
+import io.millrace.requests.memory.ResponseMemoryPool;
+import io.millrace.requests.request.RequestContext;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The operations of the consumers in share groups, for all protocols. Thread-safe.
+ *
+ * <p>Unless a method states otherwise, it requires {@code READ} on the group and on the topics that it names. Any
+ * method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A malformed field
+ * causes {@code INVALID_REQUEST} or {@code INVALID_TOPIC_NAME}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
+public final class ShareApi {
+    private static final int MEMBER_ID_LENGTH_MAX = 64;
+    private static final int REASON_LENGTH_MAX = 256;
+    private static final int TOPICS_MAX = 100;
+    private static final int TOPIC_LENGTH_MAX =
+            TopicName.LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
+
+    /** Keeps a command within one message between brokers. */
+    private static final int OFFSETS_MAX = 40_000;
+
+    private final ShareBackend backend;
+
+    ShareApi(ShareBackend backend) {
+        this.backend = backend;
+    }
+
+    /**
+     * Joins a group or stays in it, and creates the group if necessary. Topics that do not exist are ignored. Fails
+     * with {@code GROUP_FULL}, {@code TOO_MANY_GROUPS}, {@code POLICY_VIOLATION} if the group exceeds a fair share, or
+     * {@code INVALID_REQUEST} if it would have too many partitions.
+     *
+     * @return whether the group's start offsets are fixed, so that it receives all later records
+     */
+    public CompletionStage<Boolean> heartbeat(ShareSubscriber member, RequestContext caller) {
+        return join(member, Optional.empty(), caller).thenApply(ShareReply.Joined::getReady);
+    }
+
+    /** Like {@link #heartbeat}, but a new group gets Kafka's defaults. Returns the heartbeat interval in ms. */
+    public CompletionStage<Integer> kafkaHeartbeat(ShareSubscriber member, String host, RequestContext caller) {
+        return join(member, Optional.of(host), caller).thenApply(ShareReply.Joined::getHeartbeatMillis);
+    }
+
+    private CompletionStage<ShareReply.Joined> join(
+            ShareSubscriber member, Optional<String> kafkaHost, RequestContext caller) {
+        List<TopicMetadata> topics = existingTopics(member, caller);
+        var heartbeat = ShareCommand.Heartbeat.newBuilder()
+                .setMemberId(member.memberId())
+                .setClientId(member.clientId())
+                .setRunAs(CommonMessages.encode(backend.access().runAs(caller)))
+                .setHost(kafkaHost.orElse(""));
+        topics.forEach(topic -> heartbeat.addTopics(ShareConversions.toSubscribed(topic)));
+        var command = command(member.group()).setKafka(kafkaHost.isPresent()).setHeartbeat(heartbeat);
+        return backend.coordinators(caller)
+                .sendOrCreate(command, backend.deadline(caller))
+                .thenApply(ShareReply::getJoined);
+    }
+
+    /**
+     * Leases and reads messages, within the caller's fetch quota. The result can be empty before the wait has ended.
+     * Fails with {@code UNKNOWN_GROUP}, {@code QUOTA_EXCEEDED}, {@code OVERLOADED} if there is no response memory, or
+     * {@code REQUEST_TIMED_OUT} if none of the leased messages could be read.
+     *
+     * @param memory an empty reservation, which holds the result's memory until the caller releases it
+     */
+    public CompletionStage<List<Delivery>> acquire(
+            ShareSubscriber member,
+            AcquireLimits limits,
+            RequestContext caller,
+            ResponseMemoryPool.Reservation memory) {
+        List<TopicMetadata> topics = existingTopics(member, caller);
+        return memory.releaseOnFailure(new Acquisition(backend, member, topics, limits, caller, memory)::start);
+    }
+
+    /**
+     * Returns messages that were acquired but never sent, without counting their delivery. Requires no permission, and
+     * does not wait for the coordinator. If the request fails, the leases expire.
+     */
+    public void returnUnsent(ShareSubscriber member, List<Delivery> deliveries, RequestContext caller) {
+        List<Lease> leases = new ArrayList<>();
+        for (Delivery delivery : deliveries) {
+            for (int i = 0; i < delivery.records().size(); i++) {
+                var location = new MessageLocation(
+                        delivery.partition().key(), delivery.records().get(i).offset());
+                leases.add(new Lease(location, delivery.deliveryCounts().get(i)));
+            }
+        }
+        Acquisition.endLeases(backend, member, caller, leases, Action.RETURN);
+    }
+
+    /**
+     * Applies settlements in order. An invalid one does not affect the others. More than 40,000 offsets fail the call
+     * with {@code INVALID_REQUEST}.
+     *
+     * <p>A single settlement fails with {@code LEASE_EXPIRED}, {@code NOT_AUTHORIZED}, {@code UNKNOWN_TOPIC} or
+     * {@code INVALID_REQUEST}. An error of the coordinator, including {@code UNKNOWN_GROUP}, is reported for all valid
+     * settlements, although some may have been applied.
+     *
+     * @param kafka whether Kafka's rules apply; see {@link ShareCommand.Settle}
+     * @return the failures, ordered by index; all other settlements are durable
+     */
+    public CompletionStage<List<SettlementError>> settle(
+            String group, String memberId, List<Settlement> settlements, boolean kafka, RequestContext caller) {
+        requireMember(group, memberId, caller);
+        check(
+                settlements.stream().mapToLong(Settlement::getOffsetsCount).sum() <= OFFSETS_MAX,
+                "settlements",
+                "must have at most " + OFFSETS_MAX + " offsets; send smaller requests");
+        Map<String, ApiError> denied = backend.access()
+                .deniedTopics(caller, Operation.READ, settlements.stream().map(Settlement::getTopic));
+        List<SettlementError> errors = new ArrayList<>();
+        List<LeaseAction> actions = new ArrayList<>();
+        // The position of each action among the settlements, because the invalid ones are not sent.
+        List<Integer> indexes = new ArrayList<>();
+        for (int i = 0; i < settlements.size(); i++) {
+            try {
+                actions.add(toAction(settlements.get(i), denied));
+                indexes.add(i);
+            } catch (ApiException e) {
+                errors.add(new SettlementError(i, settlements.get(i).getOffsetsList(), e.error()));
+            }
+        }
+        return backend.coordinators(caller)
+                .settle(group, memberId, actions, kafka, backend.deadline(caller))
+                .handle((notLeased, thrown) -> {
+                    ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
+                    for (int i = 0; i < actions.size(); i++) {
+                        List<Long> failed = thrown == null
+                                ? notLeased.get(i).getOffsetsList()
+                                : actions.get(i).getOffsetsList();
+                        if (!failed.isEmpty()) {
+                            errors.add(new SettlementError(indexes.get(i), failed, error));
+                        }
+                    }
+                    errors.sort(Comparator.comparingInt(SettlementError::index));
+                    return errors;
+                });
+    }
+
+    /**
+     * Leaves a group. Unless the member keeps its leases, they end at once, and their delivery is not counted. Fails
+     * with {@code UNKNOWN_GROUP}.
+     */
+    public CompletionStage<Void> leave(String group, String memberId, boolean keepsLeases, RequestContext caller) {
+        requireMember(group, memberId, caller);
+        var leave = ShareCommand.Leave.newBuilder().setMemberId(memberId).setKeepsLeases(keepsLeases);
+        return backend.coordinators(caller)
+                .send(command(group).setLeave(leave), backend.deadline(caller))
+                .thenAccept(done -> {});
+    }
+
+    /**
+     * Releases the leases of the caller's own session. Requires no permission. The stage never fails, because the
+     * leases expire if the coordinator cannot be reached.
+     */
+    public CompletionStage<Void> endSession(ShareSubscriber member, boolean disconnected, RequestContext caller) {
+        var end = ShareCommand.EndSession.newBuilder()
+                .setMemberId(member.memberId())
+                .setSessionId(member.sessionId())
+                .setDisconnected(disconnected);
+        return CompletableFuture.completedFuture(command(member.group()).setEndSession(end))
+                .thenCompose(command -> backend.coordinators(caller).send(command, backend.deadline(caller)))
+                .handle((done, thrown) -> null);
+    }
+
+    /** Returns whether a topic with this name has the partition. It checks neither permissions nor the topic id. */
+    public boolean exists(SharedPartition target) {
+        return backend.topics()
+                .metadata()
+                .topic(target.topic())
+                .filter(topic -> target.partition() >= 0 && target.partition() < topic.partitionCount())
+                .isPresent();
+    }
+
+    /** Checks that the member has topics, and that all of them exist. */
+    void requireTopics(ShareSubscriber member, RequestContext caller) {
+        requireSubscriber(member, caller);
+        check(!member.topics().isEmpty(), "topics", "must not be empty");
+        member.topics().forEach(backend.topics()::topic);
+    }
+
+    private List<TopicMetadata> existingTopics(ShareSubscriber member, RequestContext caller) {
+        requireSubscriber(member, caller);
+        ClusterMetadata metadata = backend.topics().metadata();
+        return member.topics().stream()
+                .distinct()
+                .flatMap(name -> metadata.topic(name).stream())
+                .toList();
+    }
+
+    private void requireSubscriber(ShareSubscriber member, RequestContext caller) {
+        requireMember(member.group(), member.memberId(), caller);
+        backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
+        check(member.topics().size() <= TOPICS_MAX, "topics", "must have at most " + TOPICS_MAX + " entries");
+        checkConsumable(member.topics());
+        checkOptional("client_id", member.clientId());
+    }
+
+    static void checkConsumable(List<String> topics) {
+        checkTopics(topics);
+        check(
+                topics.stream().allMatch(topic -> topic.length() <= TOPIC_LENGTH_MAX),
+                "topics",
+                "must have names of at most " + TOPIC_LENGTH_MAX
+                        + " characters, so that they can have dead-letter topics");
+    }
+
+    /** Checks that the caller has {@code READ} on the group, and that the group's name and the member id are valid. */
+    public void requireMember(String group, String memberId, RequestContext caller) {
+        backend.requireGroup(caller, Operation.READ, group);
+        check(
+                memberId.length() <= MEMBER_ID_LENGTH_MAX,
+                "member_id",
+                "must have at most " + MEMBER_ID_LENGTH_MAX + " characters");
+        checkName("member_id", memberId);
+    }
+
+    private LeaseAction toAction(Settlement settlement, Map<String, ApiError> denied) {
+        ApiError denial = denied.get(settlement.getTopic());
+        if (denial != null) {
+            throw denial.asException();
+        }
+        TopicMetadata topic = backend.topics().topic(settlement.getTopic());
+        // A recreated topic has the same offsets. A late settlement must not finish its messages.
+        if (settlement.getTopicId() != 0 && settlement.getTopicId() != topic.id()) {
+            throw new ApiError.UnknownTopic(topic.name()).asException();
+        }
+        Action action =
+                switch (settlement.getAction()) {
+                    case ACKNOWLEDGE -> Action.ACKNOWLEDGE;
+                    case RELEASE -> Action.RELEASE;
+                    case REJECT -> Action.REJECT;
+                    case RENEW -> Action.RENEW;
+                    case ACTION_UNSPECIFIED, UNRECOGNIZED ->
+                        throw new ApiError.InvalidRequest("action", "must be ACKNOWLEDGE, RELEASE, REJECT or RENEW")
+                                .asException();
+                };
+        LeaseAction.Builder converted = LeaseAction.newBuilder()
+                .setPartition(CommonMessages.encode(new PartitionKey(topic.id(), settlement.getPartition())))
+                .addAllOffsets(settlement.getOffsetsList())
+                .setAction(action)
+                .setDeliveryCount(settlement.getDeliveryCount())
+                .setReason(truncated(settlement.getReason()));
+        if (settlement.hasDelayMillis()) {
+            converted.setDelayMillis(Integer.toUnsignedLong(settlement.getDelayMillis()));
+        }
+        return converted.build();
+    }
+
+    /** Never splits a surrogate pair, because protobuf logs a stack trace for half of one. */
+    private static String truncated(String reason) {
+        if (reason.length() <= REASON_LENGTH_MAX) {
+            return reason;
+        }
+        boolean splitsPair = Character.isLowSurrogate(reason.charAt(REASON_LENGTH_MAX));
+        return reason.substring(0, REASON_LENGTH_MAX - (splitsPair ? 1 : 0));
+    }
+
+    private static ApiError expected(Throwable thrown) {
+        if (ApiException.unwrap(thrown) instanceof ApiException known) {
+            return known.error();
+        }
+        throw new CompletionException(thrown);
+    }
+}

@@ -1,0 +1,199 @@
+package io.millrace.requests.share;
+
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.requests.group.GroupRequestValidator.check;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.SharePortableState;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDelivery;
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.state.ShareBackups;
+import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.ExportShareGroupRequest;
+import io.millrace.protocol.v1.ExportShareGroupResponse;
+import io.millrace.protocol.v1.ImportStateResponse;
+import io.millrace.protocol.v1.ShareGroupBackup;
+import io.millrace.requests.group.GroupRequestValidator;
+import io.millrace.requests.request.RequestContext;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.LongStream;
+
+/**
+ * The share-group operations of {@code backup.proto}. They convert between topic ids and names. Thread-safe.
+ *
+ * <p>Both methods require a super user, and can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or
+ * {@code BROKER_NOT_READY}. A malformed field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with
+ * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
+ * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
+ */
+public final class ShareBackupApi {
+    private static final int REDRIVE_PARTITION = -1;
+    private static final int FAILURE_LENGTH_MAX = 1_024;
+
+    private final ShareBackend backend;
+
+    ShareBackupApi(ShareBackend backend) {
+        this.backend = backend;
+    }
+
+    /**
+     * Returns a group's settings and cursors, and one page of its unfinished messages. Fails with
+     * {@code UNKNOWN_GROUP}, or with {@code COORDINATOR_UNAVAILABLE} while one of its topics is being created or
+     * deleted.
+     */
+    public CompletionStage<ExportShareGroupResponse> exportShareGroup(
+            ExportShareGroupRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        return backend.access().asSuperUser(caller, "export-share-group", Map.of("group", group), () -> {
+            GroupRequestValidator.checkName("group", group);
+            var export = ShareCommand.Export.newBuilder().setAfterSequence(request.getAfter());
+            return backend.coordinators()
+                    .send(command(group).setExportState(export), backend.deadline(caller))
+                    .thenApply(ShareReply::getExported)
+                    .thenApplyAsync(
+                            page -> ExportShareGroupResponse.newBuilder()
+                                    .setState(toProto(page.getState()).setGroup(group))
+                                    .setPageEnd(page.getPageEnd())
+                                    .setGroupEnd(page.getGroupEnd())
+                                    .build(),
+                            backend.executor());
+        });
+    }
+
+    /**
+     * Adds exported state to a group, and creates the group if necessary. Topics in which the group already has cursors
+     * are left unchanged. Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code TOO_MANY_GROUPS}, or
+     * {@code POLICY_VIOLATION} if the group would have too many partitions or messages.
+     */
+    public CompletionStage<ImportStateResponse> importShareGroup(ShareGroupBackup request, RequestContext caller) {
+        String group = request.getGroup();
+        return backend.access().asSuperUser(caller, "import-share-group", Map.of("group", group), () -> {
+            GroupRequestValidator.checkName("group", group);
+            check(
+                    request.getMessagesCount() <= ShareBackups.MESSAGES_MAX,
+                    "messages",
+                    "must have at most " + ShareBackups.MESSAGES_MAX + " elements");
+            var state = SharePortableState.newBuilder().putAllSettings(request.getSettingsMap());
+            request.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
+            request.getMessagesList().forEach(message -> state.addMessages(message(message)));
+            ShareCoordinatorClient.validate(request.getSettingsMap(), List.of());
+            return backend.coordinators()
+                    .sendOrCreate(command(group).setImportState(state), backend.deadline(caller))
+                    .thenApply(ShareReply::getImported);
+        });
+    }
+
+    private ShareGroupBackup.Builder toProto(SharePortableState state) {
+        ShareGroupBackup.Builder backup = ShareGroupBackup.newBuilder().putAllSettings(state.getSettingsMap());
+        for (StoredCursor cursor : state.getCursorsList()) {
+            backup.addCursorsBuilder()
+                    .setTopic(nameOf(cursor.getTopicId()))
+                    .setPartition(cursor.getPartition())
+                    .setPosition(cursor.getPosition())
+                    .setDeadLettered(cursor.getDeadLettered())
+                    .setRedriveEnd(cursor.getEndOffset())
+                    .setResolvedEnd(cursor.getResolvedOffset())
+                    .addAllRedrivenOffsets(cursor.getRedrivenOffsetsList());
+        }
+        for (StoredShareMessage message : state.getMessagesList()) {
+            StoredDelivery delivery = message.getDelivery();
+            var added = backup.addMessagesBuilder()
+                    .setTopic(nameOf(message.getTopicId()))
+                    .setPartition(message.getPartition())
+                    .setOffset(message.getOffset())
+                    .setKeyHash(message.getKeyHash())
+                    .setTimestampMillis(message.getTimestampMillis())
+                    .setSizeBytes(message.getSizeBytes())
+                    .setDeliveries(delivery.getCount())
+                    .setRetryAtMillis(delivery.getRetryAtMillis());
+            if (delivery.getStatus() == Status.FAILED) {
+                added.setFailure(delivery.getReason());
+            }
+            if (message.getDeadLetterTopicId() != 0) {
+                added.setDeadLetterOffset(message.getDeadLetterOffset());
+            }
+        }
+        return backup;
+    }
+
+    private String nameOf(long topicId) {
+        return backend.topics()
+                .topicWithId(topicId)
+                .orElseThrow(
+                        () -> new ApiError.CoordinatorUnavailable("a topic of the group is being created or deleted")
+                                .asException())
+                .name();
+    }
+
+    private StoredCursor.Builder cursor(ShareGroupBackup.Cursor cursor) {
+        boolean redrives = cursor.getPartition() == REDRIVE_PARTITION;
+        check(cursor.getPosition() >= (redrives ? 0 : ShareEffect.UNDECIDED), "cursors", "a position is negative");
+        check(
+                cursor.getRedrivenOffsetsCount() <= ShareLimits.SINGLE_REDRIVES_MAX,
+                "redriven_offsets",
+                "must have at most " + ShareLimits.SINGLE_REDRIVES_MAX + " elements");
+        return StoredCursor.newBuilder()
+                .setTopicId(idOf(cursor.getTopic(), redrives ? 0 : cursor.getPartition()))
+                .setPartition(cursor.getPartition())
+                .setDeadLetterTopicId(redrives ? deadLetterTopicId(cursor.getTopic()) : 0)
+                .setPosition(cursor.getPosition())
+                .setDeadLettered(cursor.getDeadLettered())
+                .setEndOffset(cursor.getRedriveEnd())
+                .setResolvedOffset(cursor.getResolvedEnd())
+                .addAllRedrivenOffsets(redrives ? cursor.getRedrivenOffsetsList() : List.of());
+    }
+
+    private StoredShareMessage.Builder message(ShareGroupBackup.Unfinished message) {
+        check(
+                LongStream.of(
+                                message.getOffset(),
+                                message.getDeadLetterOffset(),
+                                message.getTimestampMillis(),
+                                message.getSizeBytes(),
+                                message.getDeliveries())
+                        .allMatch(number -> number >= 0),
+                "messages",
+                "a number is negative");
+        check(
+                message.getFailure().length() <= FAILURE_LENGTH_MAX,
+                "failure",
+                "must have at most " + FAILURE_LENGTH_MAX + " characters");
+        Status unlessFailed = message.getRetryAtMillis() > 0 ? Status.DELAYED : Status.AVAILABLE;
+        return StoredShareMessage.newBuilder()
+                .setTopicId(idOf(message.getTopic(), message.getPartition()))
+                .setPartition(message.getPartition())
+                .setOffset(message.getOffset())
+                .setDeadLetterTopicId(message.hasDeadLetterOffset() ? deadLetterTopicId(message.getTopic()) : 0)
+                .setDeadLetterOffset(message.getDeadLetterOffset())
+                .setKeyHash(message.getKeyHash())
+                .setTimestampMillis(message.getTimestampMillis())
+                .setSizeBytes(message.getSizeBytes())
+                .setDelivery(StoredDelivery.newBuilder()
+                        .setStatus(message.hasFailure() ? Status.FAILED : unlessFailed)
+                        .setCount(message.getDeliveries())
+                        .setRetryAtMillis(message.getRetryAtMillis())
+                        .setReason(message.getFailure()));
+    }
+
+    private long deadLetterTopicId(String topic) {
+        return idOf(DeadLetterHeaders.topicOf(topic), 0);
+    }
+
+    /** Returns the id of a topic, and throws unless the topic has the partition. */
+    private long idOf(String name, int partition) {
+        check(!TopicName.isInternal(name), "topic", "a share group cannot read an internal topic");
+        TopicMetadata topic = backend.topics().topic(name);
+        return backend.topics().partition(topic, partition).key().topicId();
+    }
+}

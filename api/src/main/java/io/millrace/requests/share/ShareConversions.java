@@ -1,0 +1,67 @@
+package io.millrace.requests.share;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.DeadLetter;
+import io.millrace.protocol.v1.Header;
+import io.millrace.protocol.v1.LeasedMessages;
+import io.millrace.protocol.v1.Record;
+
+/** The conversion of topics, leased messages and dead letters to protobuf messages. It does not copy payloads. */
+final class ShareConversions {
+    private ShareConversions() {}
+
+    static ShareCommand.SubscribedTopic.Builder toSubscribed(TopicMetadata topic) {
+        return ShareCommand.SubscribedTopic.newBuilder()
+                .setName(topic.name())
+                .setId(topic.id())
+                .setPartitions(topic.partitionCount());
+    }
+
+    static LeasedMessages toProto(Delivery delivery) {
+        LeasedMessages.Builder messages = LeasedMessages.newBuilder()
+                .setTopic(delivery.partition().topic())
+                .setTopicId(delivery.partition().topicId())
+                .setPartition(delivery.partition().partition())
+                .addAllDeliveryCounts(delivery.deliveryCounts())
+                .setLeaseMillis(delivery.leaseMillis());
+        delivery.records().forEach(record -> messages.addRecords(toRecord(record)));
+        return messages.build();
+    }
+
+    /** A record without the headers of a dead letter has only its position and content. */
+    static DeadLetter.Builder toDeadLetter(int partition, StoredRecord record) {
+        DeadLetter.Builder letter =
+                DeadLetter.newBuilder().setPartition(partition).setRecord(toRecord(record));
+        DeadLetterHeaders.parse(record).ifPresent(headers -> letter.setGroup(headers.group())
+                .setOriginalTopic(headers.topic())
+                .setOriginalPartition(headers.partition())
+                .setOriginalOffset(headers.offset())
+                .setFailureReason(headers.reason())
+                .setRetryCount(headers.retryCount()));
+        return letter;
+    }
+
+    private static Record toRecord(StoredRecord stored) {
+        Record.Builder record = Record.newBuilder()
+                .setOffset(stored.offset())
+                .setTimestampMillis(Math.max(0, stored.timestampMillis()));
+        if (stored.key() != null) {
+            record.setKey(ByteStrings.wrap(stored.key()));
+        }
+        if (stored.value() != null) {
+            record.setValue(ByteStrings.wrap(stored.value()));
+        }
+        for (var header : stored.headers()) {
+            Header.Builder converted = Header.newBuilder().setKey(header.key());
+            if (header.value() != null) {
+                converted.setValue(ByteStrings.wrap(header.value()));
+            }
+            record.addHeaders(converted);
+        }
+        return record.build();
+    }
+}

@@ -1,0 +1,168 @@
+package io.millrace.requests.share;
+
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
+import static io.millrace.requests.group.GroupRequestValidator.check;
+import static io.millrace.requests.group.GroupRequestValidator.checkName;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.group.GroupCoordinatorClient.Reset;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.ResetOffsetsResponse;
+import io.millrace.requests.group.GroupApi;
+import io.millrace.requests.request.RequestContext;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The operations that change the start offsets of a share group without members. Thread-safe.
+ *
+ * <p>Any method can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or {@code BROKER_NOT_READY}. A change
+ * fails with {@code GROUP_NOT_EMPTY} if the group has members. A malformed field causes {@code INVALID_REQUEST}. A
+ * request to a coordinator can fail with {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or
+ * {@code REQUEST_TIMED_OUT}, and a change also with {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}. A new coordinator
+ * also reports {@code COORDINATOR_UNAVAILABLE} while it waits for the members to rejoin.
+ */
+public final class ShareOffsetsApi {
+    /** Keeps a command within one message between brokers. No group has more partitions. */
+    private static final int ENTRIES_MAX = ShareLimits.DEFAULT.partitionsMax();
+
+    private static final String RESET_ACTION = "reset-share-group";
+
+    /** A topic whose start offsets the caller may change. */
+    public record ResettableTopic(String name, long id, int partitions) {}
+
+    /** @param offset negative to leave the choice to {@code auto.offset.reset} */
+    public record NewStart(ResettableTopic topic, int partition, long offset) {}
+
+    private final ShareBackend backend;
+    private final GroupApi groups;
+
+    ShareOffsetsApi(ShareBackend backend, GroupApi groups) {
+        this.backend = backend;
+        this.groups = groups;
+    }
+
+    /**
+     * Moves a group's start offsets, and discards the unfinished messages of those partitions. Creates the group if
+     * necessary. A dry run only returns the new offsets. Requires {@code READ} on the group and on the requested
+     * topics. Fails like {@link GroupApi#planReset}, with {@code TOO_MANY_GROUPS}, or with {@code POLICY_VIOLATION} if
+     * the group exceeds a fair share.
+     */
+    public CompletionStage<ResetOffsetsResponse> resetShareGroup(ResetOffsetsRequest request, RequestContext caller) {
+        long deadline = backend.deadline(caller);
+        return groups.runReset(request, caller, RESET_ACTION, () -> describe(request.getGroup(), deadline)
+                .thenComposeAsync(group -> plan(request, group, caller), backend.executor())
+                .thenComposeAsync(plan -> apply(request, plan, caller, deadline), backend.executor()));
+    }
+
+    private CompletionStage<ShareReply.Described> describe(String group, long deadline) {
+        checkName("group", group);
+        return backend.coordinators().describeOr(ShareReply.Described.getDefaultInstance(), group, deadline);
+    }
+
+    private CompletionStage<List<Reset>> plan(
+            ResetOffsetsRequest request, ShareReply.Described group, RequestContext caller) {
+        // This also covers a dry run. The coordinator checks again, because a member can join meanwhile.
+        if (group.getMembersCount() > 0) {
+            throw new ApiError.GroupNotEmpty(request.getGroup(), group.getMembersCount()).asException();
+        }
+        Map<PartitionKey, Long> before = new TreeMap<>();
+        for (ShareReply.PartitionProgress it : group.getPartitionsList()) {
+            before.put(CommonMessages.decode(it.getPartition()), it.getSummary().getStartOffset());
+        }
+        return groups.planReset(request, group.getTopicIdsList(), before, caller);
+    }
+
+    private CompletionStage<List<Reset>> apply(
+            ResetOffsetsRequest request, List<Reset> plan, RequestContext caller, long deadline) {
+        Map<PartitionKey, Long> offsets = new TreeMap<>();
+        plan.forEach(reset -> offsets.put(reset.partition().key(), reset.after()));
+        var command = command(request.getGroup()).setReset(resetTo(offsets));
+        return request.getDryRun() || plan.isEmpty()
+                ? CompletableFuture.completedFuture(plan)
+                : backend.coordinators(caller).sendOrCreate(command, deadline).thenApply(done -> plan);
+    }
+
+    /**
+     * Returns a topic whose start offsets the caller may change. Requires {@code READ} on the topic. Throws
+     * {@code UNKNOWN_TOPIC}, or {@code INVALID_TOPIC_NAME} for an internal topic.
+     */
+    public ResettableTopic resettableTopic(String name, RequestContext caller) {
+        backend.access().require(caller, Operation.READ, Resource.topic(name));
+        TopicMetadata topic = backend.topics().topic(name);
+        ShareApi.checkConsumable(List.of(name));
+        return new ResettableTopic(name, topic.id(), topic.partitionCount());
+    }
+
+    /**
+     * Sets start offsets as Kafka does, without comparing them with the log, and creates the group if necessary.
+     * Requires {@code READ} on the group. Fails with {@code UNKNOWN_TOPIC}, {@code TOO_MANY_GROUPS}, or
+     * {@code POLICY_VIOLATION} if the group exceeds a fair share.
+     */
+    public CompletionStage<Void> alter(String group, List<NewStart> wanted, RequestContext caller) {
+        backend.requireGroup(caller, Operation.READ, group);
+        Map<PartitionKey, Long> offsets = new TreeMap<>();
+        wanted.forEach(it -> offsets.put(new PartitionKey(it.topic().id(), it.partition()), it.offset()));
+        ShareCommand.Reset reset = resetTo(offsets);
+        var details = Map.of(
+                "offsets",
+                reset.getStartsList().stream()
+                        .map(it -> it.getTopic().getName() + " " + new TreeMap<>(it.getOffsetsMap()))
+                        .toList());
+        return backend.access()
+                .audited(caller, Resource.group(group), RESET_ACTION, details, () -> backend.coordinators(caller)
+                        .sendOrCreate(kafkaCommand(group).setReset(reset), backend.deadline(caller))
+                        .thenAccept(done -> {}));
+    }
+
+    /**
+     * Deletes a group's state for topics from {@link #resettableTopic}, and returns the ids of those for which it had
+     * any. Requires {@code DELETE} on the group. Fails with {@code UNKNOWN_GROUP}.
+     */
+    public CompletionStage<Set<Long>> delete(String group, Collection<ResettableTopic> topics, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DELETE, group);
+        check(topics.size() <= ENTRIES_MAX, "topics", "must have at most " + ENTRIES_MAX + " entries");
+        var reset = ShareCommand.Reset.newBuilder();
+        topics.forEach(topic -> reset.addRemovedTopicIds(topic.id()));
+        var details =
+                Map.of("topics", topics.stream().map(ResettableTopic::name).toList());
+        return backend.access()
+                .audited(caller, Resource.group(group), "delete-share-offsets", details, () -> backend.coordinators(
+                                caller)
+                        .send(kafkaCommand(group).setReset(reset), backend.deadline(caller))
+                        .thenApply(reply -> new TreeSet<>(reply.getWasReset().getRemovedTopicIdsList())));
+    }
+
+    private ShareCommand.Reset resetTo(Map<PartitionKey, Long> offsets) {
+        check(offsets.size() <= ENTRIES_MAX, "partitions", "must have at most " + ENTRIES_MAX + " entries");
+        Map<Long, ShareCommand.StartOffsets.Builder> starts = new TreeMap<>();
+        offsets.forEach((key, offset) ->
+                starts.computeIfAbsent(key.topicId(), this::withoutOffsets).putOffsets(key.partition(), offset));
+        var reset = ShareCommand.Reset.newBuilder();
+        starts.values().forEach(reset::addStarts);
+        return reset.build();
+    }
+
+    private ShareCommand.StartOffsets.Builder withoutOffsets(long topicId) {
+        TopicMetadata topic = backend.topics()
+                .topicWithId(topicId)
+                .orElseThrow(() -> new ApiError.UnknownTopic("id " + topicId).asException());
+        ShareApi.checkConsumable(List.of(topic.name()));
+        return ShareCommand.StartOffsets.newBuilder().setTopic(ShareConversions.toSubscribed(topic));
+    }
+}

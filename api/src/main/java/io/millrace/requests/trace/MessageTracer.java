@@ -1,0 +1,200 @@
+package io.millrace.requests.trace;
+
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.v1.ConsumerGroupTrace;
+import io.millrace.protocol.v1.MessageTrace;
+import io.millrace.protocol.v1.MessageTrace.Status;
+import io.millrace.protocol.v1.MessageTrace.TransactionOutcome;
+import io.millrace.protocol.v1.ReplicaTrace;
+import io.millrace.requests.inspection.InspectionApi;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiPredicate;
+
+/** One trace. It finds the record, and then queries the replicas and the coordinators in parallel. */
+final class MessageTracer {
+    private static final String MATCH = "message";
+
+    private final TraceContext context;
+    private final GroupCoordinatorClient groups;
+    private final InspectionApi inspection;
+    private final PartitionTarget target;
+
+    MessageTracer(
+            TraceContext context, GroupCoordinatorClient groups, InspectionApi inspection, PartitionTarget target) {
+        this.context = context;
+        this.groups = groups;
+        this.inspection = inspection;
+        this.target = target;
+    }
+
+    CompletionStage<MessageTrace> byOffset(long offset, PartitionReply.Offsets log) {
+        if (offset < log.logStartOffset()) {
+            return missing(
+                    Status.DELETED,
+                    offset,
+                    "The message was deleted. The partition now starts at offset " + log.logStartOffset() + ".");
+        } else if (offset >= log.highWatermark()) {
+            return missing(
+                    Status.NOT_WRITTEN,
+                    offset,
+                    "No message has this offset yet. The next offset is " + log.highWatermark() + ".");
+        }
+        return search((batch, record) -> true).run(offset, offset + 1).thenCompose(result -> {
+            FoundRecord found = result.matches().get(MATCH);
+            if (found == null) {
+                return missing(Status.COMPACTED, offset, "Compaction has removed the record at this offset.");
+            }
+            return found.marker()
+                    ? missing(Status.TRANSACTION_MARKER, offset, "This offset marks the end of a transaction.")
+                    : describe(found, log);
+        });
+    }
+
+    CompletionStage<MessageTrace> byKey(Bytes key, PartitionReply.Offsets log) {
+        LogSearch<FoundRecord> search =
+                search((batch, record) -> !batch.isControl() && Objects.equals(key, record.key()));
+        return search.run(log.logStartOffset(), log.highWatermark()).thenCompose(result -> {
+            FoundRecord found = result.matches().get(MATCH);
+            if (found != null) {
+                return describe(found, log);
+            }
+            String none = "No message in partition " + target.partition() + " has this key";
+            return result.gaveUp()
+                    ? missing(
+                            Status.SEARCH_LIMIT_REACHED,
+                            -1,
+                            none + " from offset " + result.searchedFrom()
+                                    + " on. The search reached its limit there, so an older message may have it.")
+                    : missing(Status.KEY_NOT_FOUND, -1, none + ". Other partitions were not searched.");
+        });
+    }
+
+    private LogSearch<FoundRecord> search(BiPredicate<RecordBatch, RecordCursor> wanted) {
+        return new LogSearch<>(context, target, 1, (batch, record, matches) -> {
+            if (wanted.test(batch, record)) {
+                matches.put(MATCH, FoundRecord.of(batch, record));
+            }
+        });
+    }
+
+    private CompletionStage<MessageTrace> missing(Status status, long offset, String summary) {
+        return CompletableFuture.completedFuture(
+                newTrace(status, offset, summary).build());
+    }
+
+    private MessageTrace.Builder newTrace(Status status, long offset, String summary) {
+        return MessageTrace.newBuilder()
+                .setStatus(status)
+                .setSummary(summary)
+                .setTopic(target.topic())
+                .setPartition(target.partition())
+                .setOffset(offset);
+    }
+
+    private CompletionStage<MessageTrace> describe(FoundRecord found, PartitionReply.Offsets log) {
+        long offset = found.record().offset();
+        return outcomeOf(found, log).thenCompose(outcome -> {
+            MessageTrace.Builder trace = newTrace(Status.FOUND, offset, summaryOf(outcome, offset, log))
+                    .setTransaction(outcome);
+            found.addTo(trace);
+            var shares = new ShareGroupTracer(context, target, found.record(), outcome == TransactionOutcome.ABORTED);
+            return replicas(offset)
+                    .thenApply(trace::addAllReplicas)
+                    .thenCombine(consumerGroups(offset), MessageTrace.Builder::addAllConsumerGroups)
+                    .thenCombine(shares.trace(), MessageTrace.Builder::addAllShareGroups)
+                    .thenApply(all -> all.addAllWarnings(context.warnings()).build());
+        });
+    }
+
+    /** Below the last stable offset, a record is aborted if a {@code read_committed} fetch skips it. */
+    private CompletionStage<TransactionOutcome> outcomeOf(FoundRecord found, PartitionReply.Offsets log) {
+        long offset = found.record().offset();
+        if (!found.transactional()) {
+            return CompletableFuture.completedFuture(TransactionOutcome.NOT_TRANSACTIONAL);
+        } else if (offset >= log.lastStableOffset()) {
+            return CompletableFuture.completedFuture(TransactionOutcome.PENDING);
+        }
+        return context.backend()
+                .reader()
+                .readAt(target.key(), List.of(offset), 1)
+                .thenApply(read -> {
+                    if (!read.records().isEmpty()) {
+                        return TransactionOutcome.COMMITTED;
+                    } else if (offset < read.logStartOffset() || offset >= read.endOffset()) {
+                        throw new ApiError.OffsetOutOfRange(
+                                        target.topic(),
+                                        target.partition(),
+                                        offset,
+                                        read.logStartOffset(),
+                                        read.endOffset())
+                                .asException();
+                    }
+                    return TransactionOutcome.ABORTED;
+                });
+    }
+
+    private static String summaryOf(TransactionOutcome outcome, long offset, PartitionReply.Offsets log) {
+        if (offset >= log.lastStableOffset()) {
+            return "The message is stored, but read_committed consumers wait for the open transaction at offset "
+                    + log.lastStableOffset() + ".";
+        }
+        return outcome == TransactionOutcome.ABORTED
+                ? "The message is stored, but its transaction aborted, so read_committed consumers skip it."
+                : "The message is stored, and consumers can read it.";
+    }
+
+    private CompletionStage<List<ReplicaTrace>> replicas(long offset) {
+        return inspection
+                .partition(target.topic(), target.partition(), context.caller())
+                .thenApply(page -> page.replicas().entrySet().stream()
+                        .map(replica -> ReplicaTrace.newBuilder()
+                                .setBrokerId(replica.getKey())
+                                .setLeader(page.leader().equals(OptionalInt.of(replica.getKey())))
+                                .setState(stateOf(replica.getKey(), replica.getValue(), offset))
+                                .build())
+                        .toList());
+    }
+
+    /** Uses the high watermark, because an uncommitted record at the same offset may be from a deposed leader. */
+    private ReplicaTrace.State stateOf(int broker, Optional<PartitionStatus> status, long offset) {
+        if (status.isEmpty()
+                || List.of("RECOVERING", "FAILED").contains(status.get().state())) {
+            context.warnings().add("The replica on broker " + broker + " is unavailable.");
+            return ReplicaTrace.State.UNKNOWN;
+        }
+        return status.get().highWatermark() > offset ? ReplicaTrace.State.STORED : ReplicaTrace.State.BEHIND;
+    }
+
+    private CompletionStage<List<ConsumerGroupTrace>> consumerGroups(long offset) {
+        return groups.positions(target.key(), context.stepDeadlineMillis())
+                .thenApplyAsync(
+                        replies -> context.visibleGroups("consumer", replies, GroupReply.Position::getGroup).stream()
+                                .map(position -> toTrace(position, offset))
+                                .toList(),
+                        context.backend().executor());
+    }
+
+    private static ConsumerGroupTrace toTrace(GroupReply.Position position, long offset) {
+        long committed = position.hasCommittedOffset() ? position.getCommittedOffset() : -1;
+        String detail = committed < 0 ? "no offset in this partition." : "offset " + committed + ".";
+        return ConsumerGroupTrace.newBuilder()
+                .setGroup(position.getGroup())
+                .setPassed(committed > offset)
+                .setCommittedOffset(committed)
+                .setSummary((committed > offset ? "Passed" : "Not passed") + ". The group has committed " + detail)
+                .build();
+    }
+}

@@ -1,0 +1,112 @@
+package io.millrace.requests.trace;
+
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.requests.group.GroupRequestValidator.check;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ListShareMessagesRequest;
+import io.millrace.protocol.v1.ListShareMessagesResponse;
+import io.millrace.protocol.v1.MessageTrace;
+import io.millrace.protocol.v1.TraceMessageRequest;
+import io.millrace.requests.inspection.InspectionApi;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.share.ShareBackend;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The operations that show where a message is in its delivery ({@code trace.proto}). Thread-safe.
+ *
+ * <p>Both operations can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED}, {@code BROKER_NOT_READY},
+ * {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}. A malformed field causes {@code INVALID_REQUEST}.
+ */
+public final class TraceApi {
+    /** The highest limit of {@link #listShareMessages}. */
+    public static final int MESSAGES_MAX = 500;
+
+    private static final int MESSAGES_DEFAULT = 100;
+    private static final int TRACES_IN_FLIGHT_MAX = 8;
+
+    private final ShareBackend backend;
+    private final GroupCoordinatorClient groups;
+    private final InspectionApi inspection;
+    private final Capacity traces = new Capacity("message_traces", TRACES_IN_FLIGHT_MAX);
+
+    public TraceApi(ShareBackend backend, GroupCoordinatorClient groups, InspectionApi inspection) {
+        this.backend = backend;
+        this.groups = groups;
+        this.inspection = inspection;
+    }
+
+    /**
+     * Finds a message by offset or key, and describes its replicas, its transaction and its state in each group.
+     * Requires {@code READ} on the topic. A missing message is not an error, and an unavailable coordinator or replica
+     * causes only a warning.
+     *
+     * <p>Fails with {@code UNKNOWN_TOPIC}, {@code UNKNOWN_PARTITION}, {@code QUOTA_EXCEEDED}, or the errors of a fetch,
+     * such as {@code NO_LEADER}. {@code OFFSET_OUT_OF_RANGE} means that records were deleted during the call.
+     */
+    public CompletionStage<MessageTrace> traceMessage(TraceMessageRequest request, RequestContext caller) {
+        backend.access().require(caller, Operation.READ, Resource.topic(request.getTopic()));
+        check(request.hasOffset() || request.hasKey(), "selector", "must be an offset or a key");
+        check(request.hasKey() || request.hasPartition(), "partition", "is required with an offset");
+        check(request.getOffset() >= 0, "offset", "must not be negative");
+        TopicMetadata topic = backend.topics().readableTopic(request.getTopic());
+        Bytes key = ByteStrings.toBytes(request.getKey());
+        int partition =
+                request.hasPartition() ? request.getPartition() : KeyPartitioner.forKey(key, topic.partitionCount());
+        PartitionTarget target = backend.topics().partition(topic, partition);
+        MessageTracer tracer = new MessageTracer(TraceContext.open(backend, caller), groups, inspection, target);
+        Owner owner = backend.access().owner(caller);
+        traces.acquire(owner, 1);
+        return backend.reader()
+                .offsets(target.key())
+                .thenCompose(
+                        log -> request.hasKey() ? tracer.byKey(key, log) : tracer.byOffset(request.getOffset(), log))
+                .whenComplete((trace, thrown) -> traces.add(owner, -1))
+                .thenApply(trace -> trace); // a listener may cancel this stage, which must not skip the release
+    }
+
+    /**
+     * Lists the unfinished messages of a share group, in the topics that the caller may describe. Requires
+     * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP} or {@code COORDINATOR_UNAVAILABLE}.
+     */
+    public CompletionStage<ListShareMessagesResponse> listShareMessages(
+            ListShareMessagesRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        backend.requireGroup(caller, Operation.DESCRIBE, group);
+        check(Integer.toUnsignedLong(request.getLimit()) <= MESSAGES_MAX, "limit", "must be at most " + MESSAGES_MAX);
+        int limit = request.getLimit() == 0 ? MESSAGES_DEFAULT : request.getLimit();
+        var list = ShareCommand.ListMessages.newBuilder().setLimit(limit);
+        return backend.coordinators()
+                .send(command(group).setListMessages(list), backend.deadline(caller))
+                .thenApplyAsync(reply -> toResponse(reply.getMessagesListed(), caller), backend.executor());
+    }
+
+    private ListShareMessagesResponse toResponse(ShareReply.MessagesListed listed, RequestContext caller) {
+        var response = ListShareMessagesResponse.newBuilder().setTruncated(listed.getTruncated());
+        for (ShareReply.UnfinishedMessage message : listed.getMessagesList()) {
+            backend.topics()
+                    .topicWithId(message.getTopicId())
+                    .map(TopicMetadata::name)
+                    .filter(backend.access().visibleTopics(caller))
+                    .ifPresent(topic -> response.addMessages(ShareGroupTracer.unfinished(topic, message.getMessage())));
+        }
+        return response.build();
+    }
+
+    /** Returns the limit on traces in progress. */
+    public Capacity capacity() {
+        return traces;
+    }
+}

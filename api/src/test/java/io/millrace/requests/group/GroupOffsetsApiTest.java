@@ -1,0 +1,24 @@
+package io.millrace.requests.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.protocol.PartitionKey;
+import org.junit.jupiter.api.Test;
+
+class GroupOffsetsApiTest {
+    @Test
+    void offsetOfATopicThatTheBrokerDoesNotKnowYetIsNotReportedAsMissing() {
+        GroupReply.Offsets offsets = GroupReply.Offsets.newBuilder()
+                .addOffsets(new OffsetAndMetadata(7, "").toStored(new PartitionKey(20, 0)))
+                .build();
+        assertThat(GroupOffsetsApi.requireKnownTopics(offsets, 20)).isEqualTo(offsets);
+        assertThatThrownBy(() -> GroupOffsetsApi.requireKnownTopics(offsets, 19))
+                .isInstanceOfSatisfying(ApiException.class, e -> assertThat(e.error())
+                        .isInstanceOf(ApiError.CoordinatorUnavailable.class));
+    }
+}

@@ -1,0 +1,48 @@
+package io.millrace.requests.request;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.v1.Error;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+class ErrorDescriptionsTest {
+    private static final String HOSTILE = "a\n\u001b[2J" + "x".repeat(100_000);
+
+    static Stream<ApiError> errors() {
+        return Stream.of(
+                new ApiError.UnknownTopic(HOSTILE),
+                new ApiError.InvalidTopicName(HOSTILE, HOSTILE),
+                new ApiError.InvalidRequest("pattern", HOSTILE),
+                new ApiError.UnknownMember(HOSTILE, HOSTILE),
+                new ApiError.ReassignmentRefused(HOSTILE),
+                new ApiError.NotAuthorized("READ", "TOPIC", HOSTILE));
+    }
+
+    @ParameterizedTest
+    @MethodSource("errors")
+    void clientTextIsTruncatedAndEscaped(ApiError error) {
+        Error message = error.toProto();
+
+        assertThat(message.getSerializedSize()).isLessThan(2_500);
+        assertThat(message.getMessage()).contains("u000a");
+        assertThat(message.getMessage() + message.getMetadataMap() + error.asException())
+                .doesNotContainPattern("\\p{Cntrl}");
+    }
+
+    @Test
+    void repeatedExceptionSharesOneIncident() {
+        ExceptionMapper mapper = new ExceptionMapper(reason -> {});
+
+        List<ApiError> repeated = Stream.of("a", "b")
+                .map(text -> mapper.toApiError(new IllegalStateException(text)))
+                .toList();
+
+        assertThat(repeated.get(1)).isEqualTo(repeated.get(0));
+        assertThat(mapper.toApiError(new IllegalStateException("elsewhere"))).isNotEqualTo(repeated.get(0));
+    }
+}

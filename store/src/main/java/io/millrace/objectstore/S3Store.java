@@ -1,0 +1,283 @@
+package io.millrace.objectstore;
+
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.SocketException;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider;
+import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
+import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.exception.ApiCallAttemptTimeoutException;
+import software.amazon.awssdk.core.exception.ApiCallTimeoutException;
+import software.amazon.awssdk.core.exception.RetryableException;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.http.apache5.Apache5HttpClient;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.regions.providers.AwsProfileRegionProvider;
+import software.amazon.awssdk.regions.providers.AwsRegionProviderChain;
+import software.amazon.awssdk.regions.providers.DefaultAwsRegionProviderChain;
+import software.amazon.awssdk.regions.providers.SystemSettingsRegionProvider;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.S3ClientBuilder;
+import software.amazon.awssdk.services.s3.model.CommonPrefix;
+import software.amazon.awssdk.services.s3.model.GetObjectRequest;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
+import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.model.PutObjectRequest;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.S3Object;
+import software.amazon.awssdk.utils.Md5Utils;
+import software.amazon.awssdk.utils.StringUtils;
+
+/**
+ * A store in an S3 bucket. The first request creates the client.
+ *
+ * <p>An error response can repeat the request's credentials. Exceptions therefore have only its status and its code,
+ * and no cause.
+ */
+final class S3Store implements ObjectStore {
+    private static final int CONNECTIONS = 50;
+    private static final int ATTEMPTS = 3;
+
+    private final S3Location location;
+    private final Duration attemptTimeout;
+    private @Nullable Client client;
+    private boolean closed;
+
+    private record Client(S3Client s3, DefaultCredentialsProvider credentials) {}
+
+    /** @param attemptTimeout includes the transfer of the body. A request with its retries gets twice as long. */
+    S3Store(S3Location location, Duration attemptTimeout) {
+        this.location = location;
+        this.attemptTimeout = attemptTimeout;
+    }
+
+    /** Returns the interface, so that the JVM verifies the caller without loading this class. */
+    static ObjectStore open(S3Location location) {
+        return new S3Store(location, Duration.ofMinutes(1));
+    }
+
+    @Override
+    public String urlOf(String key) {
+        return "s3://" + location.bucket() + "/" + location.prefix() + key;
+    }
+
+    @Override
+    public void put(String key, byte[] bytes, int length) throws IOException {
+        PutObjectRequest request = PutObjectRequest.builder()
+                .bucket(location.bucket())
+                .key(pathOf(key))
+                .contentMD5(Md5Utils.md5AsBase64(new ByteArrayInputStream(bytes, 0, length)))
+                .serverSideEncryption(location.options().get("sse"))
+                .ssekmsKeyId(location.options().get("kms-key"))
+                .build();
+        RequestBody body = RequestBody.fromContentProvider(
+                () -> new ByteArrayInputStream(bytes, 0, length), length, "application/octet-stream");
+        call("s3:PutObject", key, s3 -> s3.putObject(request, body));
+    }
+
+    @Override
+    public byte[] get(String key, long position, int lengthMax) throws IOException {
+        return getRanges(key, position, List.of(lengthMax)).get(0);
+    }
+
+    @Override
+    public List<byte[]> getRanges(String key, long position, List<Integer> lengths) throws IOException {
+        long lengthMax = lengths.stream().mapToLong(length -> length).sum();
+        GetObjectRequest request = GetObjectRequest.builder()
+                .bucket(location.bucket())
+                .key(pathOf(key))
+                .range("bytes=" + position + "-" + (position + Math.max(1, lengthMax) - 1))
+                .build();
+        return call("s3:GetObject", key, s3 -> {
+            try {
+                // The timeouts cover a transformer, but would not cover a returned stream.
+                return s3.getObject(request, (response, body) -> read(body, response.contentLength(), lengths));
+            } catch (S3Exception e) {
+                if (e.statusCode() != 416) {
+                    throw e;
+                }
+                return Collections.nCopies(lengths.size(), new byte[0]); // The range starts after the end.
+            }
+        });
+    }
+
+    private static List<byte[]> read(InputStream body, long bodyBytes, List<Integer> lengths) {
+        try {
+            List<byte[]> ranges = new ArrayList<>();
+            long left = bodyBytes;
+            for (int length : lengths) {
+                byte[] bytes = new byte[(int) Math.min(length, left)];
+                new DataInputStream(body).readFully(bytes);
+                ranges.add(bytes);
+                left -= bytes.length;
+            }
+            return ranges;
+        } catch (IOException e) {
+            throw RetryableException.create("incomplete response", e);
+        }
+    }
+
+    @Override
+    public void delete(String key) throws IOException {
+        String path = pathOf(key);
+        try {
+            call(
+                    "s3:DeleteObject",
+                    key,
+                    s3 -> s3.deleteObject(it -> it.bucket(location.bucket()).key(path)));
+        } catch (MissingObjectException e) {
+            // Unlike S3, some compatible stores report this.
+        }
+    }
+
+    @Override
+    public void forEachKey(String directory, KeyVisitor visitor) throws IOException {
+        list(directory, false, key -> {
+            // Consoles create an empty object for each folder.
+            if (!key.isEmpty() && !key.endsWith("/")) {
+                visitor.visit(key);
+            }
+        });
+    }
+
+    @Override
+    public List<String> directories(String directory) throws IOException {
+        Set<String> found = new TreeSet<>();
+        list(directory, true, found::add);
+        return List.copyOf(found);
+    }
+
+    private void list(String directory, boolean directories, KeyVisitor visitor) throws IOException {
+        ListObjectsV2Request.Builder request = ListObjectsV2Request.builder()
+                .bucket(location.bucket())
+                .prefix(pathOf(directory))
+                .delimiter(directories ? "/" : null);
+        ListObjectsV2Response page;
+        do {
+            page = call("s3:ListBucket", directory, s3 -> s3.listObjectsV2(request.build()));
+            List<String> paths = directories
+                    ? page.commonPrefixes().stream().map(CommonPrefix::prefix).toList()
+                    : page.contents().stream().map(S3Object::key).toList();
+            for (String path : paths) {
+                visitor.visit(path.substring(location.prefix().length()));
+            }
+            request.continuationToken(page.nextContinuationToken());
+        } while (StringUtils.isNotBlank(page.nextContinuationToken()));
+    }
+
+    private String pathOf(String key) throws IOException {
+        return location.prefix() + ObjectStores.confined(key);
+    }
+
+    /** @param action the permission that the request needs */
+    private <T> T call(String action, String key, Function<S3Client, T> request) throws IOException {
+        String problem;
+        String advice = "set ?region= in the URL or AWS_REGION, and check the AWS configuration";
+        try {
+            Client current = client();
+            advice = "found no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or role";
+            current.credentials().resolveCredentials();
+            advice = "check the endpoint and the network";
+            return request.apply(current.s3());
+        } catch (NoSuchKeyException e) {
+            throw new MissingObjectException(urlOf(key));
+        } catch (S3Exception e) {
+            problem = explain(e);
+        } catch (ApiCallTimeoutException | ApiCallAttemptTimeoutException e) {
+            problem = "the request timed out; " + advice;
+        } catch (RuntimeException e) {
+            Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+            boolean hasSafeMessage = cause instanceof SocketException
+                    || cause instanceof UnknownHostException
+                    || cause instanceof SSLException;
+            problem = (hasSafeMessage ? cause.getMessage() : cause.getClass().getSimpleName()) + "; " + advice;
+        }
+        throw new IOException(action + " failed for " + urlOf(key) + ": " + problem);
+    }
+
+    private static String explain(S3Exception e) {
+        String code = Optional.ofNullable(e.awsErrorDetails().errorCode())
+                .filter(text -> text.matches("[\\w.]{1,64}"))
+                .orElse("error");
+        String advice =
+                switch (code) {
+                    case "NoSuchBucket" -> "create the bucket, or correct its name";
+                    case "AccessDenied" ->
+                        "allow this action in the policies of the credentials, the bucket and the KMS key";
+                    case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken" ->
+                        "check the credentials";
+                    case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException" ->
+                        "set ?region= in the URL to the bucket's region";
+                    case "RequestTimeTooSkewed" -> "correct this machine's clock";
+                    default -> "check the store and the options in its URL";
+                };
+        return "HTTP " + e.statusCode() + " " + code + "; " + advice;
+    }
+
+    private synchronized Client client() throws IOException {
+        if (closed) {
+            throw new IOException("the store " + urlOf("") + " is closed");
+        } else if (client == null) {
+            client = createClient();
+        }
+        return client;
+    }
+
+    private Client createClient() {
+        boolean hasEndpoint = location.option("endpoint").isPresent()
+                || System.getenv("AWS_ENDPOINT_URL_S3") != null
+                || System.getenv("AWS_ENDPOINT_URL") != null;
+        DefaultCredentialsProvider credentials =
+                DefaultCredentialsProvider.builder().build();
+        S3ClientBuilder builder = S3Client.builder()
+                .credentialsProvider(credentials)
+                .region(location.option("region").map(Region::of).orElseGet(() -> defaultRegion(hasEndpoint)))
+                .forcePathStyle(
+                        location.option("path-style").map(Boolean::valueOf).orElse(hasEndpoint))
+                // Many compatible stores lack the newer checksums and chunked uploads, but verify Content-MD5.
+                .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
+                .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
+                .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false))
+                .httpClientBuilder(
+                        Apache5HttpClient.builder().maxConnections(CONNECTIONS).socketTimeout(Duration.ofSeconds(15)))
+                .overrideConfiguration(requests -> requests.apiCallAttemptTimeout(attemptTimeout)
+                        .apiCallTimeout(attemptTimeout.multipliedBy(2))
+                        .retryStrategy(retries -> retries.maxAttempts(ATTEMPTS)));
+        location.option("endpoint").map(URI::create).ifPresent(builder::endpointOverride);
+        return new Client(builder.build(), credentials);
+    }
+
+    /** A custom endpoint rarely needs a region, so it is not worth a request to EC2's metadata service. */
+    private static Region defaultRegion(boolean hasEndpoint) {
+        AwsRegionProviderChain chain = hasEndpoint
+                ? new AwsRegionProviderChain(
+                        new SystemSettingsRegionProvider(), new AwsProfileRegionProvider(), () -> Region.US_EAST_1)
+                : new DefaultAwsRegionProviderChain();
+        return chain.getRegion();
+    }
+
+    @Override
+    public synchronized void close() {
+        closed = true;
+        if (client != null) {
+            client.s3().close();
+            client.credentials().close();
+        }
+    }
+}

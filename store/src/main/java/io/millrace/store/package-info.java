@@ -1,7 +1,0 @@
-/**
- * Object stores for tiered storage and backups. {@code ObjectStores} opens one from its URL.
- */
-@NullMarked
-package io.millrace.store;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,125 @@
+package io.millrace.objectstore;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests the S3 store with invalid URLs, and against a server that misbehaves. */
+@Timeout(60)
+class S3FaultTest {
+    private final HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    private final String url =
+            "s3://bucket?endpoint=http://127.0.0.1:" + server.getAddress().getPort();
+
+    S3FaultTest() throws IOException {
+        System.setProperty("aws.accessKeyId", "hunter2");
+        System.setProperty("aws.secretAccessKey", "hunter2");
+        server.start();
+    }
+
+    @AfterEach
+    void stop() {
+        server.stop(0);
+        System.clearProperty("aws.accessKeyId");
+        System.clearProperty("aws.secretAccessKey");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "/hunter2",
+                "file://hunter2/a",
+                "file:hunter2",
+                "s3://a:hunter2/x@b",
+                "s3://b?key=hunter2",
+                "s3://b?sse=hunter2",
+                "s3://b?kms-key=hunter2",
+                "s3://b?endpoint=http://a:hunter2%40host",
+                "s3://b/hunter2%",
+                "s3:///hunter2"
+            })
+    void invalidUrlIsNotRepeated(String invalid) {
+        assertThatThrownBy(() -> ObjectStores.open(invalid))
+                .hasMessageStartingWith("invalid object store URL")
+                .hasMessageNotContaining("hunter2")
+                .hasNoCause();
+    }
+
+    @Test
+    void putSendsChecksumAndEncryptionAndHidesTheErrorText() throws IOException {
+        List<Headers> requests = new CopyOnWriteArrayList<>();
+        server.createContext("/", exchange -> {
+            requests.add(exchange.getRequestHeaders());
+            exchange.sendResponseHeaders(500, 0);
+            exchange.getResponseBody()
+                    .write("<Error><Code>InternalError</Code><Message>hunter2</Message></Error>"
+                            .getBytes(StandardCharsets.UTF_8));
+            exchange.close();
+        });
+
+        try (ObjectStore store = ObjectStores.open(url + "&sse=aws:kms&kms-key=alias/k")) {
+            assertThatThrownBy(() -> store.put("a", new byte[] {'a', 'b'}, 1))
+                    .hasMessageContaining("s3://bucket/a: HTTP 500 InternalError")
+                    .hasMessageNotContaining("hunter2")
+                    .hasNoCause();
+        }
+        assertThat(requests).hasSize(3).allSatisfy(headers -> {
+            assertThat(headers.getFirst("Content-MD5")).isEqualTo("DMF1ucDxtqgxw5niaXcmYQ==");
+            assertThat(headers.getFirst("x-amz-server-side-encryption")).isEqualTo("aws:kms");
+            assertThat(headers.getFirst("x-amz-server-side-encryption-aws-kms-key-id"))
+                    .isEqualTo("alias/k");
+        });
+    }
+
+    @Test
+    void truncatedBodyIsRetried() throws IOException {
+        AtomicInteger attempts = new AtomicInteger();
+        server.createContext("/", exchange -> {
+            exchange.sendResponseHeaders(206, 2);
+            try (OutputStream body = exchange.getResponseBody()) {
+                body.write(new byte[] {7, 8}, 0, attempts.incrementAndGet());
+                body.flush();
+            }
+        });
+
+        try (ObjectStore store = ObjectStores.open(url)) {
+            assertThat(store.get("a", 0, 2)).containsExactly(7, 8);
+        }
+    }
+
+    /** The limit is below the socket timeout, which would not end a write or a slow body. */
+    @Test
+    @Timeout(14)
+    void stalledBodiesTimeOut() throws IOException {
+        server.createContext("/bucket/write", exchange -> {});
+        server.createContext("/bucket/read", exchange -> {
+            exchange.sendResponseHeaders(206, 2);
+            exchange.getResponseBody().write(1);
+            exchange.getResponseBody().flush();
+        });
+
+        try (ObjectStore store = new S3Store(S3Location.of(URI.create(url)), Duration.ofMillis(700))) {
+            assertThatThrownBy(() -> store.get("read", 0, 2)).hasMessageContaining("timed out");
+            assertThatThrownBy(() -> store.put("write", new byte[16 << 20], 16 << 20))
+                    .hasMessageContaining("timed out");
+        }
+        assertThat(Thread.interrupted()).isFalse();
+    }
+}
