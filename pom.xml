@@ -22,23 +22,23 @@
     <module>protocol</module>
     <module>common</module>
     <module>raft</module>
-    <module>partition</module>
-    <module>store</module>
-    <module>tiering</module>
-    <module>schema</module>
+    <module>partition/replica</module>
+    <module>partition/object-store</module>
+    <module>partition/tiering</module>
+    <module>broker/schema</module>
     <module>controller</module>
-    <module>node</module>
-    <module>coordinator</module>
-    <module>api</module>
+    <module>broker/node</module>
+    <module>broker/coordinator</module>
+    <module>broker/requests</module>
     <module>broker/kafka-messages</module>
-    <module>broker</module>
-    <module>client</module>
+    <module>broker/server</module>
+    <module>client/java</module>
     <module>cli</module>
     <module>testkit</module>
-    <module>connectors</module>
+    <module>client/connectors</module>
     <module>samples</module>
-    <module>cluster-tests</module>
-    <module>benchmarks</module>
+    <module>tests/cluster</module>
+    <module>tests/benchmarks</module>
     <module>deploy/distribution</module>
   </modules>
 

@@ -37,7 +37,7 @@ updates:
       - dependency-name: org.mvnpm:*
 
   - package-ecosystem: npm
-    directories: [/.ci/eslint, /cluster-tests/console, /cluster-tests/kafka, /cluster-tests/schemas, /samples/node]
+    directories: [/.ci/eslint, /tests/cluster/console, /tests/cluster/kafka, /tests/cluster/schemas, /samples/node]
     schedule:
       interval: monthly
     groups:

@@ -23,5 +23,5 @@ export default [
       'no-control-regex': 'off',
     },
   },
-  { files: ['cluster-tests/**'], languageOptions: { globals: globals.node } },
+  { files: ['tests/cluster/**'], languageOptions: { globals: globals.node } },
 ];

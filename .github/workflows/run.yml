@@ -56,6 +56,6 @@ jobs:
           name: ${{ inputs.name }}
           if-no-files-found: ignore
           path: |
-            */target/surefire-reports
-            */src/test/resources/**/crash-*
+            **/target/surefire-reports
+            **/src/test/resources/**/crash-*
             target/fuzz

@@ -1,4 +1,4 @@
-# Sourced by bin/bench: runs the published benchmarks, and fills in benchmarks/results-template.txt.
+# Sourced by bin/bench: runs the published benchmarks, and fills in tests/benchmarks/results-template.txt.
 # shellcheck shell=bash disable=SC2154 # bin/bench sets java.
 
 suites=()
@@ -31,7 +31,7 @@ Usage: bin/bench all [--out DIR] [--quick] [--report] [SUITE...]
 Runs the named suites, or else those that have not yet succeeded in DIR. Then writes docs/benchmark-results.md and
 docs/benchmarks.svg from all results in DIR. The exit code is 1 if a suite failed.
 
-  --out DIR   relative to the checkout; default: benchmarks/target/all, or all-quick beside it
+  --out DIR   relative to the checkout; default: tests/benchmarks/target/all, or all-quick beside it
   --quick     a smoke test, whose figures are not meaningful; the page and the chart stay in DIR
   --report    only write the page and the chart
 
@@ -84,7 +84,7 @@ for i in "${!chosen[@]}"; do
   run_suite "${chosen[i]}"
 done
 
-"${java[@]}" io.millrace.benchmarks.report.ReportMain benchmarks/results-template.txt "$directory" "${suites[@]}"
+"${java[@]}" io.millrace.benchmarks.report.ReportMain tests/benchmarks/results-template.txt "$directory" "${suites[@]}"
 if [ -z "$quick" ]; then cp "$directory"/{benchmark-results.md,benchmarks.svg} docs && directory+=" and docs"; fi
 echo "== benchmark-results.md and benchmarks.svg are in $directory"
 [ ${#failed[@]} -eq 0 ] || { echo "bench: failed: ${failed[*]}; see each suite's output.log" >&2 && exit 1; }

@@ -55,7 +55,7 @@ maven_package() {
   # The stamp gets the start time of the build, so that an edit during the build counts as newer.
   : >"$stamp.started"
   # Maven overwrites jars in place. Replace them with copies first, so that running brokers keep their files.
-  for jar in "$MILLRACE_HOME"/*/target/millrace-*.jar "$MILLRACE_HOME"/*/target/lib/millrace-*.jar; do
+  for jar in "$MILLRACE_HOME"/{*,*/*}/target/{,lib/}millrace-*.jar; do
     if [ -f "$jar" ]; then cp -p "$jar" "$jar.copy" && mv "$jar.copy" "$jar"; fi
   done
   if ! (cd "$MILLRACE_HOME" && mvn -B -Dstyle.color=never -Dquick "$@" -pl "$modules" -am package 2>&1) |
@@ -85,9 +85,9 @@ build_broker_and_cli() {
 
 broker_and_cli_are_current() {
   local module stamp="$MILLRACE_HOME/target/millrace-built" sources=("$MILLRACE_HOME/pom.xml")
-  local broker="$MILLRACE_HOME/broker/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
-  for module in protocol common raft partition store tiering schema controller node coordinator api \
-    broker{/kafka-messages,} client cli; do
+  local broker="$MILLRACE_HOME/broker/server/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
+  for module in protocol common raft partition/{replica,object-store,tiering} controller \
+    broker/{schema,node,coordinator,requests,kafka-messages,server} client/java cli; do
     sources+=("$MILLRACE_HOME/$module/pom.xml" "$MILLRACE_HOME/$module/src/main")
   done
   [ -f "$broker" ] && [ -d "${broker%/*}/lib" ] && [ -f "$cli" ] && [ -d "${cli%/*}/lib" ] || return 1
@@ -97,8 +97,8 @@ broker_and_cli_are_current() {
 
 package_broker_and_cli() {
   # Maven only adds to these directories, so an upgraded dependency would be there twice.
-  rm -rf "$MILLRACE_HOME/broker/target/lib" "$MILLRACE_HOME/cli/target/lib"
-  maven_package "$MILLRACE_HOME/target/millrace-built" broker,cli -Dmaven.test.skip
+  rm -rf "$MILLRACE_HOME/broker/server/target/lib" "$MILLRACE_HOME/cli/target/lib"
+  maven_package "$MILLRACE_HOME/target/millrace-built" broker/server,cli -Dmaven.test.skip
 }
 
 # Compiles the test classes of a module if they are missing or out of date.
@@ -107,11 +107,11 @@ build_test_classes() {
 }
 
 test_classes_are_current() {
-  local classes="$MILLRACE_HOME/$1/target/test-classes/io" stamp="$MILLRACE_HOME/target/millrace-built-$1"
-  local sources=("$MILLRACE_HOME"/*/src/main "$MILLRACE_HOME/$1/src/test")
+  local classes="$MILLRACE_HOME/$1/target/test-classes/io" stamp="$MILLRACE_HOME/target/millrace-built-${1##*/}"
+  local sources=("$MILLRACE_HOME"/{*,*/*}/src/main "$MILLRACE_HOME/$1/src/test")
   [ -d "$classes" ] && { ! is_stale "$stamp" "${sources[@]}" || ! is_stale "$classes" "${sources[@]}"; }
 }
 
 package_test_classes() {
-  maven_package "$MILLRACE_HOME/target/millrace-built-$1" "$1" -DskipTests
+  maven_package "$MILLRACE_HOME/target/millrace-built-${1##*/}" "$1" -DskipTests
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** Generates {@code configuration.md} from {@link BrokerCatalog} and the broker's {@code reference.conf}. */
 class ConfigurationReferenceTest {
-    private static final String SOURCE = "node/src/main/resources/reference.conf";
+    private static final String SOURCE = "broker/node/src/main/resources/reference.conf";
     private static final String GENERAL = "General";
     private static final String NOTES =
             """

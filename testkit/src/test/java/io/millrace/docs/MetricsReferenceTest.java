@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  */
 class MetricsReferenceTest {
     private static final String PAGE = "docs/reference/metrics.md";
-    private static final String SOURCES = "api/src/main/java/io/millrace/requests/metrics";
+    private static final String SOURCES = "broker/requests/src/main/java/io/millrace/requests/metrics";
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `(millrace_\\w+)` \\|.*\\| (.*) \\|$");
     private static final Pattern METER_NAME = Pattern.compile("\"(millrace\\.[a-z.]+)\"");
 

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.tools.ForwardingJavaFileManager;
 import javax.tools.JavaCompiler;
 import javax.tools.JavaFileManager;
@@ -30,8 +31,8 @@ import org.jspecify.annotations.Nullable;
 public final class MutatedSources extends ClassLoader {
     private static final List<String> RELOADED_PACKAGES =
             List.of("io.millrace.raft.", "io.millrace.partition.", "io.millrace.controller.", "io.millrace.tiering.");
-    /** The module directories, which are siblings of the working directory. */
-    private static final List<String> MODULES = List.of("raft", "partition", "controller", "tiering");
+    /** The module directories, from the root of the checkout. */
+    private static final List<String> MODULES = List.of("raft", "partition/replica", "controller", "partition/tiering");
 
     /** One text replacement in one source file. */
     public record Patch(String className, String original, String replacement) {
@@ -92,7 +93,8 @@ public final class MutatedSources extends ClassLoader {
 
     private static Path sourceOf(String className) {
         return MODULES.stream()
-                .map(module -> Path.of("..", module, "src", "main", "java", className.replace('.', '/') + ".java"))
+                .flatMap(module -> Stream.of("../" + module, "../../" + module))
+                .map(module -> Path.of(module, "src", "main", "java", className.replace('.', '/') + ".java"))
                 .filter(Files::exists)
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException("no module has the source of " + className));

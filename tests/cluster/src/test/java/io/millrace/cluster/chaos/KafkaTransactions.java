@@ -1,0 +1,178 @@
+package io.millrace.cluster.chaos;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.cluster.ProcessCluster;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Kafka's unmodified {@code TransactionalMessageCopier} and {@code StreamsEosTest}, as processes. The copier copies
+ * partition 0 of the transfer requests, and aborts a third of its transactions.
+ */
+final class KafkaTransactions implements AutoCloseable {
+    /** The application id and the topics that StreamsEosTest uses. The first topic is its input. */
+    static final String APPLICATION = "EosTest";
+
+    static final List<String> STREAMS_TOPICS = List.of("data", "echo", "min", "sum");
+    static final String COPY = Transfers.NAME + "-copy";
+
+    private static final int PARTITIONS = 2;
+    private static final String COPIER = "copier";
+    // The steps of StreamsEosTest
+    private static final String RUN = "run";
+    private static final String PROCESS = "process";
+    private static final String VERIFY = "verify";
+
+    /** The session is short because the verifier waits for it to expire. */
+    private static final String STREAMS_PROPERTIES =
+            """
+            bootstrap.servers=%s
+            state.dir=%s
+            processing.guarantee=exactly_once_v2
+            group.protocol=classic
+            session.timeout.ms=6000
+            heartbeat.interval.ms=1000
+            """;
+
+    private final Path directory;
+    private final String bootstrap;
+    private final Optional<Path> caFile;
+    private final MillraceClient client;
+    private final Map<String, Process> processes = new ConcurrentHashMap<>();
+    private final List<String> problems = new ArrayList<>();
+
+    KafkaTransactions(Path directory, String bootstrap, Optional<Path> caFile, MillraceClient client) {
+        this.directory = directory;
+        this.bootstrap = bootstrap;
+        this.caFile = caFile;
+        this.client = client;
+    }
+
+    void start(int replicationFactor) throws IOException {
+        client.admin().createTopic(COPY, 1, replicationFactor);
+        STREAMS_TOPICS.forEach(topic -> client.admin().createTopic(topic, PARTITIONS, replicationFactor));
+        Files.writeString(file("streams.properties"), STREAMS_PROPERTIES.formatted(bootstrap, file("streams")));
+        Files.writeString(
+                file("security.properties"),
+                caFile.map(LoadUser::kafkaProperties).orElse(""));
+        startStreams(PROCESS);
+        startCopier();
+    }
+
+    /** Starts the input of StreamsEosTest, and waits until both tools have written records. */
+    void startInput() {
+        startStreams(RUN);
+        for (String topic : List.of(COPY, "echo")) {
+            ProcessCluster.await(
+                    "Kafka's tools write to " + topic, () -> Transfers.highWatermark(client, topic, 0) > 0);
+        }
+    }
+
+    /** Restarts the copier if it has exited. It does so when it has caught up, or after a long outage. */
+    void supervise() {
+        if (!process(COPIER).isAlive()) {
+            if (process(COPIER).exitValue() != 0) {
+                failed(COPIER, "Shutting down after unexpected error");
+            }
+            startCopier();
+        }
+    }
+
+    void stopInput() {
+        process(RUN).destroy();
+    }
+
+    /** Waits until the application has processed all its input, stops it, and starts the verifier. */
+    void startVerifier() throws InterruptedException {
+        ProcessCluster.awaitExit(process(RUN));
+        ProcessCluster.await(
+                "StreamsEosTest has committed all its input",
+                () -> Transfers.isConsumed(client, APPLICATION, PARTITIONS));
+        process(PROCESS).destroy();
+        startStreams(VERIFY); // it waits until the application has left its group
+    }
+
+    /** Waits for the verifier, prints a summary, and returns all problems. */
+    List<String> finish() throws InterruptedException {
+        ProcessCluster.awaitExit(process(VERIFY));
+        if (output(PROCESS).contains("EOS-TEST-CLIENT-EXCEPTION")) {
+            failed(PROCESS, "EOS-TEST-CLIENT-EXCEPTION");
+        }
+        if (output(VERIFY).contains("ALL-RECORDS-DELIVERED")) {
+            System.out.println("StreamsEosTest: ALL-RECORDS-DELIVERED");
+        } else {
+            problems.add("StreamsEosTest does not verify: " + ProcessCluster.tail(file(VERIFY + ".log")));
+        }
+        return problems;
+    }
+
+    /** Records a tool's latest failure as a problem, unless it is a timeout, which an outage can cause. */
+    private void failed(String name, String marker) {
+        String output = output(name);
+        List<String> lines = output.substring(Math.max(0, output.lastIndexOf(marker)))
+                .lines()
+                .limit(60)
+                .toList();
+        if (lines.stream().noneMatch(line -> line.contains("TimeoutException") || line.contains("timed out"))) {
+            problems.add("Kafka's tool '" + name + "' failed: " + String.join("\n", lines));
+        }
+    }
+
+    private void startCopier() {
+        String options = "--broker-list %s --input-topic %s --input-partition 0 --output-topic %s --consumer-group %3$s"
+                + " --transactional-id %3$s --transaction-size 50 --enable-random-aborts";
+        spawn(
+                COPIER,
+                "org.apache.kafka.tools.TransactionalMessageCopier",
+                options.formatted(bootstrap, Transfers.REQUESTS, COPY).split(" ", -1));
+    }
+
+    private void startStreams(String step) {
+        spawn(step, "org.apache.kafka.streams.tests.StreamsEosTest", "" + file("streams.properties"), step);
+    }
+
+    private void spawn(String name, String tool, String... arguments) {
+        String classPath = System.getProperty("kafka.lib") + "/*";
+        String main = tool;
+        List<String> all = new ArrayList<>(List.of(arguments));
+        if (caFile.isPresent()) {
+            classPath += ":" + System.getProperty("millrace.home") + "/tests/cluster/target/test-classes";
+            main = KafkaToolMain.class.getName();
+            all.addAll(0, List.of("" + file("security.properties"), tool));
+        }
+        ProcessBuilder builder = JavaProcess.of(classPath, main, all);
+        if (name.equals(VERIFY)) { // it keeps all records of the run in memory
+            builder.command().replaceAll(option -> option.startsWith("-Xmx") ? "-Xmx3g" : option);
+        }
+        processes.put(name, JavaProcess.logged(builder, file(name + ".log")));
+    }
+
+    private Process process(String name) {
+        return Objects.requireNonNull(processes.get(name));
+    }
+
+    private String output(String name) {
+        try {
+            return Files.readString(file(name + ".log"));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private Path file(String name) {
+        return directory.resolve("kafka-" + name);
+    }
+
+    @Override
+    public void close() {
+        processes.values().forEach(Process::destroyForcibly);
+    }
+}
