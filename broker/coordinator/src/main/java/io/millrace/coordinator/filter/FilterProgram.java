@@ -20,8 +20,8 @@ import dev.cel.runtime.CelRuntimeFactory;
 import dev.cel.runtime.CelStandardFunctions;
 import dev.cel.runtime.CelStandardFunctions.StandardFunction;
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.schema.format.RegularExpressions;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -167,6 +167,6 @@ final class FilterProgram {
 
     private static ApiException invalid(CelSourceLocation at, String problem) {
         String position = at.getLine() < 1 ? "" : "line " + at.getLine() + ", column " + (at.getColumn() + 1) + ": ";
-        return new ApiError.InvalidRequest("filter", position + ClientText.escape(problem)).asException();
+        return new RequestError.InvalidRequest("filter", position + ClientText.escape(problem)).asException();
     }
 }

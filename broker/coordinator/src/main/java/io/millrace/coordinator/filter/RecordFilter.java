@@ -1,7 +1,7 @@
 package io.millrace.coordinator.filter;
 
 import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -74,7 +74,7 @@ public final class RecordFilter {
     public static void checkLength(String expression) {
         if (expression.length() > LENGTH_MAX) {
             String problem = "the expression has " + expression.length() + " characters; the limit is " + LENGTH_MAX;
-            throw new ApiError.InvalidRequest("filter", problem).asException();
+            throw new RequestError.InvalidRequest("filter", problem).asException();
         }
     }
 

@@ -18,8 +18,8 @@ import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -389,14 +389,14 @@ public final class GroupCoordinatorClient {
                 .thenApply(GroupReply::getDescribed)
                 .exceptionally(thrown -> {
                     if (ApiException.unwrap(thrown) instanceof ApiException known
-                            && known.error() instanceof ApiError.UnknownGroup) {
+                            && known.error() instanceof GroupError.UnknownGroup) {
                         return GroupReply.Described.getDefaultInstance();
                     }
                     throw new CompletionException(ApiException.unwrap(thrown));
                 })
                 .thenCompose(described -> {
                     if (described.getMembersCount() > 0) {
-                        throw new ApiError.GroupNotEmpty(group, described.getMembersCount()).asException();
+                        throw new GroupError.GroupNotEmpty(group, described.getMembersCount()).asException();
                     }
                     Map<PartitionKey, Long> before = new TreeMap<>();
                     described.getOffsetsList().forEach(it -> before.put(GroupMessages.partitionOf(it), it.getOffset()));

@@ -9,7 +9,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -46,7 +46,7 @@ public final class RouteCoordinatorClient {
             String name, Definition route, int sourcePartitions, boolean fromBeginning, long deadlineMillis) {
         if (sourcePartitions > RouteStateMachine.SOURCE_PARTITIONS_MAX) {
             return CompletableFuture.failedFuture(
-                    new ApiError.PolicyViolation(RouteStateMachine.tooManyPartitions(sourcePartitions)).asException());
+                    new RequestError.PolicyViolation(RouteStateMachine.tooManyPartitions(sourcePartitions)).asException());
         }
         PartitionRequest lookup = new PartitionRequest.Offsets(OptionalLong.empty(), ReadMode.LEADER);
         var create = CompletableFuture.completedFuture(

@@ -23,6 +23,8 @@ import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.coordinator.transfer.model.WriteResult;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.security.quota.Quotas;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
@@ -246,7 +248,7 @@ public final class RouteWorker {
                         write(step.writeId(), new PartitionKey(step.route().getTargetId(), partition), batch)));
         if (!letters.isEmpty()) {
             String source = step.route().getSource();
-            TopicMetadata topic = access.metadata().get().topic(source).orElseThrow(() -> new ApiError.UnknownTopic(
+            TopicMetadata topic = access.metadata().get().topic(source).orElseThrow(() -> new TopicError.UnknownTopic(
                             source)
                     .asException());
             writes.add(deadLetterTopics
@@ -264,9 +266,9 @@ public final class RouteWorker {
     private CompletableFuture<Void> write(WriteId id, PartitionKey target, List<StoredRecord> records) {
         return producer.write(id, target, records).toCompletableFuture().thenAccept(write -> {
             if (write.status() == WriteResult.Status.TOPIC_DELETED) {
-                throw new ApiError.UnknownTopic("id " + target.topicId()).asException();
+                throw new TopicError.UnknownTopic("id " + target.topicId()).asException();
             } else if (write.status() == WriteResult.Status.REJECTED) {
-                throw new ApiError.PolicyViolation(write.reason()).asException();
+                throw new RequestError.PolicyViolation(write.reason()).asException();
             }
         });
     }

@@ -19,18 +19,18 @@ import io.millrace.coordinator.format.PartitionRef;
 import io.millrace.coordinator.format.StalledWritesCommand;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.Arrays;
 
 /** Conversions between the broker's value types and the messages that all coordinators share. Thread-safe. */
 public final class CommonMessages {
     /** The error for a command that only a later version knows. */
     public static final ApiError UNKNOWN_COMMAND =
-            new ApiError.InvalidRequest("request", "is unknown to the coordinator");
+            new RequestError.InvalidRequest("request", "is unknown to the coordinator");
 
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
     private interface NamedError {}
@@ -41,7 +41,7 @@ public final class CommonMessages {
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
             .addMixIn(ApiError.class, NamedError.class)
-            .registerSubtypes(Arrays.stream(ApiError.class.getPermittedSubclasses())
+            .registerSubtypes(ApiError.types().stream()
                     .map(type -> new NamedType(
                             type, type.getAnnotation(SerialName.class).value()))
                     .toArray(NamedType[]::new))
@@ -93,7 +93,7 @@ public final class CommonMessages {
         try {
             return ERRORS.readValue(error.getCbor().toByteArray(), ApiError.class);
         } catch (IOException e) {
-            return new ApiError.CoordinatorUnavailable("the coordinator's error is unknown to this broker's version");
+            return new RequestError.CoordinatorUnavailable("the coordinator's error is unknown to this broker's version");
         }
     }
 

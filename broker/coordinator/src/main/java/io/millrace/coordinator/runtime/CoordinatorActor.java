@@ -20,8 +20,8 @@ import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.Coordinate;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -430,7 +430,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             }
         } catch (RuntimeException e) {
             // The router does not retry this response, so the command cannot unload the coordinator repeatedly.
-            P reply = type.rejected(new ApiError.InternalServerError("coordinator of " + replica));
+            P reply = type.rejected(new RequestError.InternalServerError("coordinator of " + replica));
             Payload error = Payload.wrap(reply.toByteArray());
             caller.respond(id -> new PartitionReply.Coordinated(id, error));
             throw e;

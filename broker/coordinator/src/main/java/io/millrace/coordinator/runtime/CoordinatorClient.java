@@ -7,8 +7,9 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -170,9 +171,9 @@ public final class CoordinatorClient<C extends Message, P> {
     private static RuntimeException toCoordinatorError(Throwable thrown) {
         Throwable cause = ApiException.unwrap(thrown);
         if (cause instanceof ApiException known) {
-            if (known.error() instanceof ApiError.NoLeader) {
+            if (known.error() instanceof PartitionError.NoLeader) {
                 return unavailable("the coordinator could not be reached in time");
-            } else if (known.error() instanceof ApiError.ReplicaFailed failed) {
+            } else if (known.error() instanceof PartitionError.ReplicaFailed failed) {
                 return unavailable(failed.problem());
             }
             return known;
@@ -181,6 +182,6 @@ public final class CoordinatorClient<C extends Message, P> {
     }
 
     private static ApiException unavailable(String problem) {
-        return new ApiError.CoordinatorUnavailable(problem).asException();
+        return new RequestError.CoordinatorUnavailable(problem).asException();
     }
 }

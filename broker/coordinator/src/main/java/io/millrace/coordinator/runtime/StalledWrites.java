@@ -4,6 +4,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.format.StalledWritesCommand;
 import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.Sha256;
 import java.nio.charset.StandardCharsets;
@@ -32,7 +33,7 @@ public final class StalledWrites<R, P> {
     /** The groups are the topic and the partition of the coordinator. */
     public static final Pattern ID = Pattern.compile("(\\w+)-(\\d{1,4})-\\p{XDigit}{24}");
 
-    public static final ApiError UNKNOWN_ID = new ApiError.InvalidRequest(
+    public static final ApiError UNKNOWN_ID = new RequestError.InvalidRequest(
             "id", "names no stalled write; list them with `millrace cluster stalled-writes`");
 
     private static final Logger LOG = LoggerFactory.getLogger(StalledWrites.class);
@@ -94,7 +95,7 @@ public final class StalledWrites<R, P> {
                             .findFirst()
                     : OptionalInt.empty();
             if (index.isPresent() && !failure.effect().writesMessages()) {
-                return Optional.of(new ApiError.InvalidRequest(
+                return Optional.of(new RequestError.InvalidRequest(
                         "id", "names a write that cannot be skipped; correct its error: " + failure.error()));
             } else if (index.isPresent()) {
                 LOG.warn("An operator is skipping {}", describe(failure, index.getAsInt()));

@@ -4,7 +4,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.transfer.PartitionReader;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -120,7 +120,7 @@ public final class PayloadStore {
         }
         return reader.readAt(key, offsets, BATCH_BYTES).thenCompose(result -> {
             if (result.topicDeleted() || result.nextOffset() <= offsets.get(0)) {
-                throw new ApiError.CoordinatorUnavailable("the payloads are not readable yet").asException();
+                throw new RequestError.CoordinatorUnavailable("the payloads are not readable yet").asException();
             }
             result.records().forEach(record -> found.put(record.offset(), record));
             return readAll(
@@ -178,7 +178,7 @@ public final class PayloadStore {
         TopicMetadata topic = metadata.get()
                 .topic(TopicName.SCHEDULER_PAYLOADS)
                 .orElseThrow(
-                        () -> new ApiError.CoordinatorUnavailable("the payload topic is being created").asException());
+                        () -> new RequestError.CoordinatorUnavailable("the payload topic is being created").asException());
         return new PartitionTarget(topic.name(), topic.id(), partition);
     }
 

@@ -1,6 +1,6 @@
 package io.millrace.coordinator.scheduler;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -12,7 +12,7 @@ public record ScheduledId(String topic, long number) {
     public static ScheduledId parse(String field, String text) {
         Matcher parts = FORMAT.matcher(text);
         if (!parts.matches()) {
-            throw new ApiError.InvalidRequest(field, "is not the id of a scheduled message, such as 'orders:17'")
+            throw new RequestError.InvalidRequest(field, "is not the id of a scheduled message, such as 'orders:17'")
                     .asException();
         }
         return new ScheduledId(parts.group(1), Long.parseLong(parts.group(2)));

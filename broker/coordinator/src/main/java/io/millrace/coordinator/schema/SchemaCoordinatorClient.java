@@ -12,8 +12,8 @@ import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.coordinator.schema.state.SchemaStateMachine;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.TopicName;
@@ -92,7 +92,7 @@ public final class SchemaCoordinatorClient implements SchemaSource {
                     String cause = ApiException.unwrap(thrown) instanceof ApiException known
                             ? known.error().describe().message()
                             : thrown.toString();
-                    throw new ApiError.CoordinatorUnavailable("cannot read the schema registry: " + cause)
+                    throw new RequestError.CoordinatorUnavailable("cannot read the schema registry: " + cause)
                             .asException();
                 });
     }
@@ -105,7 +105,7 @@ public final class SchemaCoordinatorClient implements SchemaSource {
                         .mapToLong(ResolvedSchema::getSerializedSize)
                         .sum()
                 > RESOLVED_BYTES_MAX) {
-            throw new ApiError.Overloaded("one request uses too many large schemas", RESOLVED_BYTES_MAX).asException();
+            throw new RequestError.Overloaded("one request uses too many large schemas", RESOLVED_BYTES_MAX).asException();
         }
         return resolveSome(ids, deadlineMillis).thenCompose(entries -> {
             for (int i = 0; i < entries.size(); i++) {

@@ -8,6 +8,7 @@ import io.millrace.coordinator.schema.SchemaSource.SchemaKey;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.schema.Schemas;
 import io.millrace.schema.format.ParsedSchema;
@@ -47,7 +48,7 @@ public final class SchemaResolver {
     private static final int LOADS_MAX = 2;
 
     private static final int ENTRY_BYTES = 128;
-    private static final ApiError OVERLOADED = new ApiError.Overloaded("too many requests are waiting for schemas", 0);
+    private static final ApiError OVERLOADED = new RequestError.Overloaded("too many requests are waiting for schemas", 0);
 
     private final SchemaSource source;
     private final Executor threads;

@@ -7,7 +7,7 @@ import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.PartitionLimit;
 import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import java.time.Duration;
@@ -42,7 +42,7 @@ public final class DeadLetterTopics {
                 .thenApply(topic -> {
                     TopicSettings settings = TopicSettings.of(topic.settings());
                     if (settings.isCompacted() || settings.deduplication().isPresent()) {
-                        throw new ApiError.PolicyViolation(
+                        throw new RequestError.PolicyViolation(
                                         "topic " + name
                                                 + " would drop dead letters; set cleanup.policy=delete and deduplication.window.ms=off")
                                 .asException();
@@ -57,7 +57,7 @@ public final class DeadLetterTopics {
         if (allowance.remainingFor(name, cluster) == 0) {
             String problem = "cannot create topic " + name + ": its owner has reached the limit of "
                     + allowance.partitionsMax() + " partitions; delete topics, or create it as a super user";
-            return CompletableFuture.failedFuture(new ApiError.PolicyViolation(problem).asException());
+            return CompletableFuture.failedFuture(new RequestError.PolicyViolation(problem).asException());
         }
         return controller.create(name, 1, source.replicasMin(), List.of(), SETTINGS, allowance, false, TIMEOUT);
     }

@@ -14,8 +14,8 @@ import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -123,7 +123,7 @@ public final class ShareCoordinatorClient {
             ShareReply.Described absent, String group, long deadlineMillis) {
         return describe(group, deadlineMillis)
                 .exceptionallyCompose(thrown -> ApiException.unwrap(thrown) instanceof ApiException known
-                                && known.error() instanceof ApiError.UnknownGroup
+                                && known.error() instanceof GroupError.UnknownGroup
                         ? CompletableFuture.completedFuture(absent)
                         : CompletableFuture.failedFuture(thrown));
     }
@@ -164,7 +164,7 @@ public final class ShareCoordinatorClient {
                 .topic()
                 .map(topic -> send(topic, command, waitMillis, deadlineMillis))
                 .orElseGet(() ->
-                        CompletableFuture.failedFuture(new ApiError.UnknownGroup(command.getGroup()).asException()));
+                        CompletableFuture.failedFuture(new GroupError.UnknownGroup(command.getGroup()).asException()));
     }
 
     private CompletionStage<ShareReply> send(

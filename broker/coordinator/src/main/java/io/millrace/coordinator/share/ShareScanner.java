@@ -14,8 +14,8 @@ import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.coordinator.transfer.TopicResolver;
 import io.millrace.coordinator.transfer.model.ReadResult;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
@@ -93,7 +93,7 @@ public final class ShareScanner {
                 .exceptionally(thrown -> {
                     // Kafka's API can set a start offset that the log has not reached yet.
                     if (ApiException.unwrap(thrown) instanceof ApiException known
-                            && known.error() instanceof ApiError.OffsetOutOfRange) {
+                            && known.error() instanceof PartitionError.OffsetOutOfRange) {
                         return new ShareResult.Postponed(scan.group(), scan.id());
                     }
                     throw new CompletionException(ApiException.unwrap(thrown));

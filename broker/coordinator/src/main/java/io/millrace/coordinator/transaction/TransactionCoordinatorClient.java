@@ -14,8 +14,9 @@ import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.ProducerIdManager;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -88,7 +89,7 @@ public final class TransactionCoordinatorClient {
         if (timeoutMillis < 1 || timeoutMillis > maxTimeoutMillis) {
             String problem = "is " + timeoutMillis + ", but must be between 1 and " + maxTimeoutMillis
                     + " (millrace.transactions.max-timeout)";
-            return CompletableFuture.failedFuture(new ApiError.InvalidRequest("timeout_millis", problem).asException());
+            return CompletableFuture.failedFuture(new RequestError.InvalidRequest("timeout_millis", problem).asException());
         }
         var init = TransactionCommand.Init.newBuilder().setTimeoutMillis(timeoutMillis);
         previous.map(ProducerIdentity::toMessage).ifPresent(init::setPrevious);
@@ -146,7 +147,7 @@ public final class TransactionCoordinatorClient {
             TransactionCommand.End end, Supplier<CompletionStage<TransactionReply>> attempt) {
         return attempt.get().exceptionallyCompose(thrown -> {
             boolean wasPaused = ApiException.unwrap(thrown) instanceof ApiException known
-                    && known.error() instanceof ApiError.ConcurrentTransactions;
+                    && known.error() instanceof TransactionError.ConcurrentTransactions;
             return wasPaused && end.getBumpEpoch() ? attempt.get() : CompletableFuture.failedFuture(thrown);
         });
     }
@@ -177,7 +178,7 @@ public final class TransactionCoordinatorClient {
     private CompletionStage<TransactionReply.Described> sendToExisting(
             TransactionCommand.Builder command, CommandKind kind, long deadlineMillis) {
         return coordinators.topic().isEmpty()
-                ? CompletableFuture.failedFuture(new ApiError.UnknownTransactionalId(command.getId()).asException())
+                ? CompletableFuture.failedFuture(new TransactionError.UnknownTransactionalId(command.getId()).asException())
                 : send(command, kind, TypeCase.DESCRIBED, deadlineMillis).thenApply(TransactionReply::getDescribed);
     }
 

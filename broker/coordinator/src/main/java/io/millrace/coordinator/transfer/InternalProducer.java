@@ -6,7 +6,7 @@ import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.coordinator.transfer.model.WriteResult;
 import io.millrace.node.capacity.CapacityUsage;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
@@ -113,7 +113,7 @@ public final class InternalProducer {
             return CompletableFuture.completedFuture(WriteResult.TOPIC_DELETED);
         } else if (leaders.readyLeaderOf(partition).isEmpty()) {
             // Waiting for a leader would hold memory and slots that the writes to other partitions need.
-            throw new ApiError.NoLeader(topic.name(), partition.partition(), OptionalInt.empty(), Optional.empty())
+            throw new PartitionError.NoLeader(topic.name(), partition.partition(), OptionalInt.empty(), Optional.empty())
                     .asException();
         }
         TopicSettings settings = TopicSettings.of(topic.settings());

@@ -3,8 +3,9 @@ package io.millrace.coordinator.transfer;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.node.capacity.CapacityUsage;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -161,7 +162,7 @@ public final class PartitionReader {
     public CompletionStage<PartitionReply.Offsets> offsets(PartitionKey partition, OptionalLong timestampMillis) {
         return CompletableFuture.completedFuture(partition)
                 .thenCompose(key -> gateway.send(
-                                topics.target(key).orElseThrow(() -> new ApiError.UnknownTopic("id " + key.topicId())
+                                topics.target(key).orElseThrow(() -> new TopicError.UnknownTopic("id " + key.topicId())
                                         .asException()),
                                 new PartitionRequest.Offsets(timestampMillis, ReadMode.LEADER),
                                 gateway.nowMillis() + ATTEMPT_TIMEOUT_MILLIS)
@@ -184,7 +185,7 @@ public final class PartitionReader {
                         return pool.submit(
                                 fetched.batches().sizeBytes(), () -> decode(partition, selection, fetched, then));
                     } else if (ApiException.unwrap(thrown) instanceof ApiException known
-                            && known.error() instanceof ApiError.OffsetOutOfRange range
+                            && known.error() instanceof PartitionError.OffsetOutOfRange range
                             && from < range.earliest()) {
                         // Retention has overtaken the reader. The caller sees the gap in the log start offset.
                         selection.next = range.earliest();

@@ -2,7 +2,7 @@ package io.millrace.coordinator.transfer;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.PartitionKey;
 import java.util.List;
@@ -28,7 +28,7 @@ public final class TopicResolver {
     public Optional<TopicMetadata> find(long topicId) {
         ClusterMetadata current = metadata.get();
         if (topicId > current.appliedIndex()) { // a topic's id is the index at which it was created
-            throw new ApiError.BrokerNotReady(List.of("its metadata lacks the topic")).asException();
+            throw new ClusterError.BrokerNotReady(List.of("its metadata lacks the topic")).asException();
         }
         Index known = index;
         if (known.appliedIndex() != current.appliedIndex()) {

@@ -4,7 +4,7 @@ import io.millrace.common.dispatch.FairExecutor;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -30,7 +30,7 @@ final class TransferPool {
         Tenant tenant = Tenant.current();
         if (!bytesInProgress.tryAdd(tenant, bytes)) {
             return CompletableFuture.failedFuture(
-                    new ApiError.Overloaded("the memory of the " + name + " is full", BYTES_MAX).asException());
+                    new RequestError.Overloaded("the memory of the " + name + " is full", BYTES_MAX).asException());
         }
         return CompletableFuture.supplyAsync(task, threads)
                 .thenCompose(stage -> stage)

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.coordinator.filter.RecordFilter.Result;
 import io.millrace.coordinator.schema.SchemaLookup;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
@@ -138,7 +138,7 @@ class RecordFilterTest {
     private static void assertInvalid(String expression, String problem) {
         assertThatThrownBy(() -> RecordFilter.compile(expression))
                 .isInstanceOfSatisfying(
-                        ApiException.class, e -> assertThat(((ApiError.InvalidRequest) e.error()).problem())
+                        ApiException.class, e -> assertThat(((RequestError.InvalidRequest) e.error()).problem())
                                 .contains(problem));
     }
 }

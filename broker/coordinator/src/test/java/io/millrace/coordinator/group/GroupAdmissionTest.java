@@ -24,6 +24,9 @@ import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
 import java.io.IOException;
@@ -53,8 +56,8 @@ class GroupAdmissionTest {
             accept(EVE, subscribe("a", "m" + i, costly + i));
         }
 
-        reject(ApiError.FairShareExceeded.class, subscribe("a", "n", costly), subscribe("b", "n", costly + 0));
-        reject(ApiError.InvalidRequest.class, subscribe("a", "n", "({2}"));
+        reject(RequestError.FairShareExceeded.class, subscribe("a", "n", costly), subscribe("b", "n", costly + 0));
+        reject(RequestError.InvalidRequest.class, subscribe("a", "n", "({2}"));
         accept(EVE, subscribe("a", "same", costly + 0));
         accept(EVE, GroupFixtures.leave("a", "m1", false), subscribe("a", "n", costly));
         accept(BOB, subscribe("b", "m", costly));
@@ -69,7 +72,7 @@ class GroupAdmissionTest {
                 join("c", "m", ""),
                 commit("d", "", 0, ""));
         reject(
-                ApiError.FairShareExceeded.class,
+                RequestError.FairShareExceeded.class,
                 heartbeat("e", "m", "", 0),
                 consumerHeartbeat("e", "m", "", 0),
                 join("e", "m", ""),
@@ -88,7 +91,7 @@ class GroupAdmissionTest {
                 heartbeat("a", "m", "", 0),
                 commit("b", "", 0, metadata),
                 inTransaction(commit("c", "", -1, metadata), false));
-        reject(ApiError.FairShareExceeded.class, heartbeat("a", "n", "", 0), commit("c", "", 0, metadata));
+        reject(RequestError.FairShareExceeded.class, heartbeat("a", "n", "", 0), commit("c", "", 0, metadata));
         accept(BOB, heartbeat("a", "n", "", 0));
         accept(EVE, heartbeat("a", "m", "", 1), commit("b", "", 0, metadata));
         accept(EVE, GroupFixtures.endTransaction("c", 1, 1, false), heartbeat("a", "o", "", 0));
@@ -98,16 +101,16 @@ class GroupAdmissionTest {
     void memberWithServerSideAssignmentBelongsToItsPrincipal() throws IOException {
         accept(BOB, heartbeat("a", "m", "i", 0), consumerHeartbeat("b", "m", "i", 0));
         reject(
-                ApiError.UnknownMember.class,
+                GroupError.UnknownMember.class,
                 heartbeat("a", "m", "i", 1),
                 consumerHeartbeat("b", "m", "", 0),
                 consumerHeartbeat("b", "m", "", 1));
         for (String group : List.of("a", "b")) {
             rejectCommits(group);
-            reject(ApiError.UnknownMember.class, GroupFixtures.leave(group, "m", false));
+            reject(GroupError.UnknownMember.class, GroupFixtures.leave(group, "m", false));
             accept(BOB, GroupFixtures.leave(group, "m", true));
         }
-        reject(ApiError.InstanceIdInUse.class, heartbeat("a", "n", "i", 0), consumerHeartbeat("b", "n", "i", 0));
+        reject(GroupError.InstanceIdInUse.class, heartbeat("a", "n", "i", 0), consumerHeartbeat("b", "n", "i", 0));
         accept(BOB, heartbeat("a", "n", "i", 0), consumerHeartbeat("b", "m", "i", 0));
         rejectCommits("b");
     }
@@ -119,7 +122,7 @@ class GroupAdmissionTest {
         var heartbeat = GroupFixtures.classic("g", ClassicFixtures.heartbeat(member, 1));
         var leave = GroupFixtures.classic("g", ClassicMessages.leave(List.of(ClassicMessages.identity("", "i"))));
         accept(BOB, join("g", "m", "i"));
-        reject(ApiError.NotAuthorized.class, join("g", "m", ""), join("g", "n", "i"), sync, heartbeat, leave);
+        reject(SecurityError.NotAuthorized.class, join("g", "m", ""), join("g", "n", "i"), sync, heartbeat, leave);
         rejectCommits("g");
         accept(BOB, sync, heartbeat, inTransaction(commit("g", "", -1, ""), false));
         accept(EVE, inTransaction(commit("g", "m", 1, ""), true));
@@ -165,7 +168,7 @@ class GroupAdmissionTest {
     private void rejectCommits(String group) throws IOException {
         GroupCommand commit = commit(group, "m", 1, "");
         reject(
-                ApiError.UnknownMember.class,
+                GroupError.UnknownMember.class,
                 commit,
                 GroupFixtures.kafkaCommit(commit, ""),
                 inTransaction(commit, false),

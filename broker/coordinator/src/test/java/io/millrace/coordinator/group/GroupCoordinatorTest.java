@@ -34,7 +34,7 @@ import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.node.CaughtUpView;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -382,7 +382,7 @@ class GroupCoordinatorTest {
 
         long query = send(heartbeat("a", a), 0);
         assertThat(CommonMessages.decode(expectResponse(query, EncodedError.class)))
-                .isEqualTo(new ApiError.UnknownMember(GROUP, "a"));
+                .isEqualTo(new GroupError.UnknownMember(GROUP, "a"));
     }
 
     @Test

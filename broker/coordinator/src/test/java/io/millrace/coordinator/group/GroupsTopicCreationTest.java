@@ -19,8 +19,9 @@ import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.state.GroupFixtures;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.node.cluster.controller.ControllerClient;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.routing.RequestRouter;
@@ -114,7 +115,7 @@ class GroupsTopicCreationTest {
 
         assertThatThrownBy(commit::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
                         e.error())
-                .isInstanceOf(ApiError.CoordinatorUnavailable.class));
+                .isInstanceOf(RequestError.CoordinatorUnavailable.class));
     }
 
     @Test
@@ -124,6 +125,6 @@ class GroupsTopicCreationTest {
                         .toCompletableFuture()::join)
                 .rootCause()
                 .isInstanceOfSatisfying(
-                        ApiException.class, e -> assertThat(e.error()).isInstanceOf(ApiError.UnknownGroup.class));
+                        ApiException.class, e -> assertThat(e.error()).isInstanceOf(GroupError.UnknownGroup.class));
     }
 }

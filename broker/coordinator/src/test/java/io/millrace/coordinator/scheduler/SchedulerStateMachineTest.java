@@ -24,7 +24,7 @@ import io.millrace.coordinator.scheduler.state.SchedulerEffect;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.scheduler.state.SchedulerTable;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.DeliveryError;
 import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -197,7 +197,7 @@ class SchedulerStateMachineTest implements SchedulerClock {
     void limitIncludesTheOtherCoordinators() {
         assertThat(handle(request(0, 100, HALF, 96))).matches(SchedulerReply::hasStored);
         assertThat(handle(request(0, 100, Optional.empty(), 96)))
-                .isEqualTo(SchedulerStateMachine.rejected(new ApiError.TooManyScheduledMessages(100)));
+                .isEqualTo(SchedulerStateMachine.rejected(new DeliveryError.TooManyScheduledMessages(100)));
     }
 
     @Test

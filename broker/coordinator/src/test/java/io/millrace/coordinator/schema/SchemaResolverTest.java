@@ -2,8 +2,8 @@ package io.millrace.coordinator.schema;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ResolvedSchema;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.format.ParsedSchema;
@@ -66,13 +66,13 @@ class SchemaResolverTest {
     void cachedSchemaOutlastsAnOutageButNotItsDeletion() {
         register(1);
         assertThat(resolve(1).join()).containsKey(1);
-        response = CompletableFuture.failedFuture(new ApiError.CoordinatorUnavailable("down").asException());
+        response = CompletableFuture.failedFuture(new RequestError.CoordinatorUnavailable("down").asException());
         resolver.refresh();
         assertThat(resolve(1).join()).containsKey(1);
         assertThat(resolve(2)
                         .handle((found, thrown) -> ((ApiException) ApiException.unwrap(thrown)).error())
                         .join())
-                .isInstanceOf(ApiError.CoordinatorUnavailable.class);
+                .isInstanceOf(RequestError.CoordinatorUnavailable.class);
 
         response = CompletableFuture.completedFuture(true);
         registered.clear();

@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.format.TransactionReply.TypeCase;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TransactionError;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -62,7 +62,7 @@ class TransactionCoordinatorTest {
         AtomicInteger attempts = new AtomicInteger();
         var result = TransactionCoordinatorClient.repeatAfterPause(end.build(), () -> {
             attempts.incrementAndGet();
-            return CompletableFuture.failedFuture(new ApiError.ConcurrentTransactions("billing").asException());
+            return CompletableFuture.failedFuture(new TransactionError.ConcurrentTransactions("billing").asException());
         });
         assertThat(result).isCompletedExceptionally();
         return attempts.get();

@@ -14,7 +14,8 @@ import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,18 +40,18 @@ class TransactionalIdEvictionTest {
         init(EVE, "a-newer", 4);
         assertThat(init(EVE, "next", 5))
                 .extracting(TransactionMessages::errorOf)
-                .isInstanceOf(ApiError.CoordinatorUnavailable.class);
+                .isInstanceOf(RequestError.CoordinatorUnavailable.class);
 
         now += 60_000;
         assertThat(init(EVE, "next", 5)).matches(TransactionReply::hasInitialized);
         assertThat(replay().all()).containsOnlyKeys("bob", "open", "a-newer", "next");
         assertThat(add("z-older", 3))
                 .extracting(TransactionMessages::errorOf)
-                .isInstanceOf(ApiError.UnknownTransactionalId.class);
+                .isInstanceOf(TransactionError.UnknownTransactionalId.class);
         init(EVE, "z-older", 6);
         assertThat(add("z-older", 3))
                 .extracting(TransactionMessages::errorOf)
-                .isInstanceOf(ApiError.TransactionFenced.class);
+                .isInstanceOf(TransactionError.TransactionFenced.class);
         assertThat(init(BOB, "bob-2", 7)).matches(TransactionReply::hasInitialized);
     }
 

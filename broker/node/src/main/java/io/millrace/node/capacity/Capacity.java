@@ -1,6 +1,7 @@
 package io.millrace.node.capacity;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -80,7 +81,7 @@ public final class Capacity {
     /** Returns the retriable error for an owner that may take no more. {@code limitBytes} is 0 for other units. */
     public ApiError overloaded(Owner owner, long limitBytes) {
         String subject = owner.exempt() ? "this broker has reached" : "the principal has used its fair share of";
-        return new ApiError.Overloaded(subject + " the limit of " + limit.getAsLong() + " " + name, limitBytes);
+        return new RequestError.Overloaded(subject + " the limit of " + limit.getAsLong() + " " + name, limitBytes);
     }
 
     /** Returns how much more the owner may take. It is never negative. */
@@ -101,7 +102,7 @@ public final class Capacity {
             return Optional.of(full);
         }
         long own = heldBy(owner);
-        return Optional.of(new ApiError.FairShareExceeded(
+        return Optional.of(new RequestError.FairShareExceeded(
                 name, owner.principal(), own + amount, fairShare(limit.getAsLong(), used - own), full));
     }
 
@@ -112,7 +113,7 @@ public final class Capacity {
                 : check(
                         owner,
                         amount,
-                        new ApiError.PolicyViolation("the request needs " + amount + " more " + name + ", but " + used()
+                        new RequestError.PolicyViolation("the request needs " + amount + " more " + name + ", but " + used()
                                 + " of " + limit.getAsLong() + " are in use; delete what is no longer needed"));
     }
 

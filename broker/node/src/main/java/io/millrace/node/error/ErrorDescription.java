@@ -14,6 +14,18 @@ public record ErrorDescription(
     /** The limit on a message or a data value, which may quote any text of the request. */
     private static final int TEXT_LENGTH_MAX = 1_000;
 
+    static ErrorDescription error(Code code, ErrorReason reason, String message) {
+        return new ErrorDescription(code, reason, "", Map.of(), RetryClass.NEVER).withMessage(message);
+    }
+
+    static String quote(String clientText) {
+        return "'" + escape(clientText) + "'";
+    }
+
+    static String name(String topic, int partition) {
+        return escape(topic) + "-" + partition;
+    }
+
     /** Returns the suggested delay, or zero if the request should not be retried unchanged. */
     public Duration retryDelay() {
         return retryClass.delay();

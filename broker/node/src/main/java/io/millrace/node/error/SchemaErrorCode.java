@@ -28,6 +28,6 @@ public enum SchemaErrorCode {
     }
 
     public ApiException exception(String problem) {
-        return new ApiError.SchemaError(code, problem).asException();
+        return new RecordError.SchemaError(code, problem).asException();
     }
 }

@@ -10,7 +10,7 @@ import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.TextType;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.storage.StartupException;
 import io.millrace.objectstore.ObjectStore;
 import io.millrace.objectstore.ObjectStores;
@@ -229,15 +229,15 @@ public final class BrokerTiering implements AutoCloseable {
     /** Runs {@link StoreBrowser#findSource} in the background. Throws or fails with an error for the client. */
     public CompletionStage<StoreBrowser.StoredTopic> findRestoreSource(String url, String topic) {
         if (!hasStore()) {
-            throw new ApiError.InvalidRequest("source_url", BrokerStore.NOT_CONFIGURED).asException();
+            throw new RequestError.InvalidRequest("source_url", BrokerStore.NOT_CONFIGURED).asException();
         } else if (!searches.tryAcquire()) {
-            throw new ApiError.Overloaded(SEARCHES_MAX + " restores are already in progress", 0).asException();
+            throw new RequestError.Overloaded(SEARCHES_MAX + " restores are already in progress", 0).asException();
         }
         return storage().inBackground(() -> {
             try {
                 return new StoreBrowser(store).findSource(url, topic, clusterId.get());
             } catch (IOException e) {
-                throw new ApiError.InvalidRequest("source_url", String.valueOf(e.getMessage())).asException();
+                throw new RequestError.InvalidRequest("source_url", String.valueOf(e.getMessage())).asException();
             } finally {
                 searches.release();
             }

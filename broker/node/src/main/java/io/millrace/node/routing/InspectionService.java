@@ -7,6 +7,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.routing.ReplicaId;
 import java.time.Duration;
@@ -28,7 +29,7 @@ public final class InspectionService {
     private static final int INSPECTION_OVERHEAD = 16;
 
     private static final ApiError BUSY =
-            new ApiError.Overloaded("the caller has used its fair share of inspected_replicas", 0);
+            new RequestError.Overloaded("the caller has used its fair share of inspected_replicas", 0);
 
     private final WorkBacklog inFlight = new WorkBacklog("inspected_replicas", REPLICAS_MAX);
     private final Executor executor;

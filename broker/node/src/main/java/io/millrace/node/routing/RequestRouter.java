@@ -9,6 +9,8 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.PartitionKey;
@@ -188,7 +190,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         }
         long now = clockMillis.getAsLong();
         if (call.deadlineMillis() <= now) {
-            call.fail(new ApiError.RequestTimedOut());
+            call.fail(new RequestError.RequestTimedOut());
             return this;
         }
         if (lacksRequiredLeader(call)) {
@@ -249,17 +251,17 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         } else if (reply instanceof PartitionReply.OutcomeUnknown) {
             fail(request, outcomeUnknown(target, "the leader lost leadership before the write was committed"));
         } else if (reply instanceof PartitionReply.Overloaded overloaded) {
-            fail(request, new ApiError.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
+            fail(request, new RequestError.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
         } else if (reply instanceof PartitionReply.RemoteReadFailed failed && failed.damaged()) {
-            fail(request, new ApiError.RemoteObjectDamaged(target.topic(), target.partition(), failed.problem()));
+            fail(request, new PartitionError.RemoteObjectDamaged(target.topic(), target.partition(), failed.problem()));
         } else if (reply instanceof PartitionReply.RemoteReadFailed failed) {
-            fail(request, new ApiError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
+            fail(request, new PartitionError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
         } else if (reply instanceof PartitionReply.DiskFull) {
-            fail(request, new ApiError.DiskFull(target.topic(), target.partition()));
+            fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));
         } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {
             fail(
                     request,
-                    new ApiError.NotEnoughReplicas(
+                    new PartitionError.NotEnoughReplicas(
                             target.topic(), target.partition(), notEnough.inSync(), notEnough.required()));
         } else if (reply instanceof PartitionReply.SequenceRejected refused) {
             fail(request, SequenceErrors.of(refused, target));
@@ -267,13 +269,13 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                 && request.call.request() instanceof PartitionRequest.Fetch fetch) {
             fail(
                     request,
-                    new ApiError.OffsetOutOfRange(
+                    new PartitionError.OffsetOutOfRange(
                             target.topic(), target.partition(), fetch.offset(), range.earliest(), range.latest()));
         } else if (reply instanceof PartitionReply.OffsetOutOfRange range
                 && request.call.request() instanceof PartitionRequest.DeleteRecords delete) {
             fail(
                     request,
-                    new ApiError.OffsetOutOfRange(
+                    new PartitionError.OffsetOutOfRange(
                             target.topic(), target.partition(), delete.offset(), range.earliest(), range.latest()));
         } else {
             remove(request);
@@ -386,7 +388,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         PartitionTarget target = request.call.target();
         return request.problem == null
                 ? noLeader(request.call)
-                : new ApiError.ReplicaFailed(target.topic(), target.partition(), request.problem);
+                : new PartitionError.ReplicaFailed(target.topic(), target.partition(), request.problem);
     }
 
     private boolean lacksRequiredLeader(PartitionCall call) {
@@ -401,11 +403,11 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         OptionalInt leader = view.leaderOf(target.key()).map(Leader::broker).orElse(OptionalInt.empty());
         Optional<String> address =
                 leader.isPresent() ? clientAddressOf.apply(leader.getAsInt(), call.clientListener()) : Optional.empty();
-        return new ApiError.NoLeader(target.topic(), target.partition(), leader, address);
+        return new PartitionError.NoLeader(target.topic(), target.partition(), leader, address);
     }
 
     private static ApiError outcomeUnknown(PartitionTarget target, String problem) {
-        return new ApiError.OutcomeUnknown(target.topic(), OptionalInt.of(target.partition()), problem);
+        return new RequestError.OutcomeUnknown(target.topic(), OptionalInt.of(target.partition()), problem);
     }
 
     private void sendWaiting(PartitionKey key) {

@@ -1,6 +1,8 @@
 package io.millrace.node.routing;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -13,28 +15,28 @@ final class SequenceErrors {
         ProducerBatch batch = refused.batch();
         long producerId = batch.producerId();
         if (refused.verdict() instanceof SequenceVerdict.Fenced fenced) {
-            return new ApiError.ProducerFenced(
+            return new RecordError.ProducerFenced(
                     target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
         } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder outOfOrder) {
-            return new ApiError.OutOfOrderSequence(
+            return new RecordError.OutOfOrderSequence(
                     target.topic(),
                     target.partition(),
                     producerId,
                     batch.baseSequence(),
                     outOfOrder.expectedSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
-            return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
+            return new RecordError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.TransactionEnded) {
-            return new ApiError.InvalidTransactionState(
+            return new TransactionError.InvalidTransactionState(
                     "",
                     "the write of producer " + producerId + " with epoch " + batch.epoch() + " to partition "
                             + target.partition() + " of topic " + target.topic()
                             + " is not part of the producer's open transaction");
         } else if (refused.verdict() instanceof SequenceVerdict.TooManyTransactions full) {
-            return new ApiError.TransactionLimitReached(
+            return new TransactionError.TransactionLimitReached(
                     (full.aborted() ? "retained aborted" : "open") + " transactions in a partition", full.limit());
         } else if (refused.verdict() instanceof SequenceVerdict.UnknownProducer) {
-            return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
+            return new RecordError.UnknownProducer(target.topic(), target.partition(), producerId);
         }
         throw new IllegalStateException("Unhandled verdict: " + refused.verdict());
     }

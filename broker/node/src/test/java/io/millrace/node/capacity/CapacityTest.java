@@ -3,13 +3,15 @@ package io.millrace.node.capacity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import org.junit.jupiter.api.Test;
 
 class CapacityTest {
     private static final Owner EVE = new Owner("User:eve", false);
     private static final Owner BOB = new Owner("User:bob", false);
     private static final Owner ADMIN = new Owner("User:admin", true);
-    private static final ApiError FULL = new ApiError.TooManyGroups("g", 100);
+    private static final ApiError FULL = new GroupError.TooManyGroups("g", 100);
 
     private final Capacity capacity = new Capacity("things", 100);
 
@@ -17,7 +19,7 @@ class CapacityTest {
     void eachPrincipalGetsHalfOfWhatTheOthersLeaveAndSuperUsersGetTheRest() {
         assertThat(takeAll(EVE)).isEqualTo(50);
         assertThat(capacity.check(EVE, 1, FULL))
-                .hasValue(new ApiError.FairShareExceeded("things", "User:eve", 51, 50, FULL));
+                .hasValue(new RequestError.FairShareExceeded("things", "User:eve", 51, 50, FULL));
         assertThat(capacity.tryAdd(BOB, 26)).isFalse();
         assertThat(takeAll(BOB)).isEqualTo(25);
         assertThat(takeAll(ADMIN)).isEqualTo(25);

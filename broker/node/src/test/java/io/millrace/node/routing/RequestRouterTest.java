@@ -11,6 +11,8 @@ import io.millrace.common.pacing.Backoff;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
@@ -91,18 +93,18 @@ class RequestRouterTest {
     @Test
     void requestWithRequiredLeaderIsNeitherHeldNorForwarded() {
         assertThat(awaitError(gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1))))
-                .isInstanceOf(ApiError.NoLeader.class);
+                .isInstanceOf(PartitionError.NoLeader.class);
         lead(1, 1, first);
         PartitionCall rejected = gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1));
         PartitionCommand.GetOffsets sent = first.expectMessageClass(PartitionCommand.GetOffsets.class);
         sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
-        assertThat(awaitError(rejected)).isInstanceOf(ApiError.NoLeader.class);
+        assertThat(awaitError(rejected)).isInstanceOf(PartitionError.NoLeader.class);
         PartitionCall deposed = gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1));
         first.expectMessageClass(PartitionCommand.GetOffsets.class);
 
         lead(2, 2, second);
 
-        ApiError elsewhere = new ApiError.NoLeader("orders", 0, OptionalInt.of(2), Optional.of("host-2:9092"));
+        ApiError elsewhere = new PartitionError.NoLeader("orders", 0, OptionalInt.of(2), Optional.of("host-2:9092"));
         assertThat(awaitError(deposed)).isEqualTo(elsewhere);
         assertThat(awaitError(gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1))))
                 .isEqualTo(elsewhere);
@@ -190,7 +192,7 @@ class RequestRouterTest {
 
         lead(2, 2, second);
 
-        assertThat(awaitError(call)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
         second.expectNoMessage(Duration.ZERO);
     }
 
@@ -203,7 +205,7 @@ class RequestRouterTest {
         view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.empty(), null));
         changes.tell(new LeaderChanged(TARGET.key(), false));
 
-        assertThat(awaitError(call)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
     }
 
     @Test
@@ -215,7 +217,7 @@ class RequestRouterTest {
 
         changes.tell(new LeaderChanged(TARGET.key(), true));
 
-        assertThat(awaitError(write)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        assertThat(awaitError(write)).isInstanceOf(RequestError.OutcomeUnknown.class);
         first.expectMessageClass(PartitionCommand.Fetch.class);
     }
 
@@ -246,7 +248,7 @@ class RequestRouterTest {
         lost.replyTo().tell(new PartitionReply.OutcomeUnknown(lost.requestId()));
         var lostToo = first.expectMessageClass(PartitionCommand.Coordinate.class);
         lostToo.replyTo().tell(new PartitionReply.OutcomeUnknown(lostToo.requestId()));
-        assertThat(awaitError(once)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        assertThat(awaitError(once)).isInstanceOf(RequestError.OutcomeUnknown.class);
         advance(200);
 
         lead(2, 2, second);
@@ -265,7 +267,7 @@ class RequestRouterTest {
         advance(TIMEOUT);
 
         assertThat(awaitError(call))
-                .isEqualTo(new ApiError.NoLeader("orders", 0, OptionalInt.of(3), Optional.of("host-3:9092")));
+                .isEqualTo(new PartitionError.NoLeader("orders", 0, OptionalInt.of(3), Optional.of("host-3:9092")));
         assertThat(gateway.pendingBytes()).isZero();
     }
 
@@ -277,7 +279,7 @@ class RequestRouterTest {
 
         advance(TIMEOUT);
 
-        assertThat(awaitError(call)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(RequestError.OutcomeUnknown.class);
     }
 
     @Test
@@ -287,7 +289,7 @@ class RequestRouterTest {
 
         PartitionCall call = produce(1);
 
-        assertThat(awaitError(call)).isEqualTo(new ApiError.RequestTimedOut());
+        assertThat(awaitError(call)).isEqualTo(new RequestError.RequestTimedOut());
         first.expectNoMessage(Duration.ZERO);
     }
 
@@ -297,10 +299,10 @@ class RequestRouterTest {
         PartitionCall early = gateway.send(TARGET, OFFSETS, 100);
 
         advance(100);
-        assertThat(awaitError(early)).isInstanceOf(ApiError.NoLeader.class);
+        assertThat(awaitError(early)).isInstanceOf(PartitionError.NoLeader.class);
         assertThat(late.response().toCompletableFuture()).isNotDone();
         advance(200);
-        assertThat(awaitError(late)).isInstanceOf(ApiError.NoLeader.class);
+        assertThat(awaitError(late)).isInstanceOf(PartitionError.NoLeader.class);
     }
 
     @Test
@@ -314,7 +316,7 @@ class RequestRouterTest {
 
         advance(TIMEOUT);
 
-        assertThat(awaitError(call)).isEqualTo(new ApiError.ReplicaFailed("orders", 0, "the disk is full"));
+        assertThat(awaitError(call)).isEqualTo(new PartitionError.ReplicaFailed("orders", 0, "the disk is full"));
     }
 
     @Test
@@ -337,26 +339,26 @@ class RequestRouterTest {
         f.replyTo().tell(new PartitionReply.OffsetOutOfRange(f.requestId(), 1, 9));
 
         assertThat(awaitError(overloaded))
-                .isInstanceOfSatisfying(ApiError.Overloaded.class, o -> assertThat(o.limitBytes())
+                .isInstanceOfSatisfying(RequestError.Overloaded.class, o -> assertThat(o.limitBytes())
                         .isEqualTo(99));
-        assertThat(awaitError(full)).isEqualTo(new ApiError.DiskFull("orders", 0));
-        assertThat(awaitError(few)).isEqualTo(new ApiError.NotEnoughReplicas("orders", 0, 1, 2));
-        assertThat(awaitError(unknown)).isInstanceOf(ApiError.OutcomeUnknown.class);
-        assertThat(awaitError(range)).isEqualTo(new ApiError.OffsetOutOfRange("orders", 0, 50, 1, 9));
+        assertThat(awaitError(full)).isEqualTo(new PartitionError.DiskFull("orders", 0));
+        assertThat(awaitError(few)).isEqualTo(new PartitionError.NotEnoughReplicas("orders", 0, 1, 2));
+        assertThat(awaitError(unknown)).isInstanceOf(RequestError.OutcomeUnknown.class);
+        assertThat(awaitError(range)).isEqualTo(new PartitionError.OffsetOutOfRange("orders", 0, 50, 1, 9));
     }
 
     @Test
     void pendingBytesAndRequestsAreLimited() {
         PartitionCall large = produce(PENDING_BYTES_MAX);
         PartitionCall tooMuch = produce(1);
-        assertThat(awaitError(tooMuch)).isInstanceOf(ApiError.Overloaded.class);
+        assertThat(awaitError(tooMuch)).isInstanceOf(RequestError.Overloaded.class);
         large.cancel();
         awaitNothingPending();
         for (int i = 0; i < PENDING_REQUESTS_MAX; i++) {
             produce(1);
         }
 
-        assertThat(awaitError(produce(1))).isInstanceOf(ApiError.Overloaded.class);
+        assertThat(awaitError(produce(1))).isInstanceOf(RequestError.Overloaded.class);
     }
 
     @Test
@@ -366,7 +368,7 @@ class RequestRouterTest {
         }
         PartitionCall tooMany =
                 gateway.send(TARGET, new PartitionRequest.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
-        assertThat(awaitError(tooMany)).isInstanceOf(ApiError.Overloaded.class);
+        assertThat(awaitError(tooMany)).isInstanceOf(RequestError.Overloaded.class);
         assertThat(produce(1).response().toCompletableFuture()).isNotDone();
     }
 

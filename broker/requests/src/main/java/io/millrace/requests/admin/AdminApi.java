@@ -6,7 +6,9 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.LiveSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.LeaderView;
@@ -171,7 +173,7 @@ public final class AdminApi {
             CreateTopicRequest request, Map<String, String> overrides, boolean dryRun, RequestContext context) {
         Optional<String> problem = TopicName.validationErrorForCreate(request.getName());
         if (problem.isPresent()) {
-            throw new ApiError.InvalidTopicName(request.getName(), problem.get()).asException();
+            throw new TopicError.InvalidTopicName(request.getName(), problem.get()).asException();
         }
         checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);
@@ -201,7 +203,7 @@ public final class AdminApi {
     private static void refuseRestoreSource(Map<String, String> requested) {
         String name = TopicSettingValue.RESTORE_SOURCE;
         if (requested.containsKey(name)) {
-            throw new ApiError.InvalidRequest("settings", name + " is set only by 'millrace topic restore'. Omit it")
+            throw new RequestError.InvalidRequest("settings", name + " is set only by 'millrace topic restore'. Omit it")
                     .asException();
         }
     }
@@ -307,7 +309,7 @@ public final class AdminApi {
     private CompletionStage<AlterTopicResponse> alter(
             AlterTopicRequest request, ListEdits edits, boolean dryRun, RequestContext context) {
         if (TopicName.isInternal(request.getName())) {
-            throw new ApiError.InvalidRequest("name", "internal topics cannot be altered").asException();
+            throw new RequestError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
         int featureLevel = topics.uncheckedMetadata().featureLevel();
         checkMessageBytes(request.getName(), request.getSettingsMap());
@@ -349,7 +351,7 @@ public final class AdminApi {
                         .topic(topic)
                         .filter(it -> value.equals(it.settings().get(name)))
                         .isEmpty()) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "settings",
                             name + " is " + value + ", but the limit is " + ceiling
                                     + "; raise millrace.max-request-size and millrace.max-decompressed-size on all brokers")
@@ -404,11 +406,11 @@ public final class AdminApi {
      */
     public CompletionStage<String> deleteTopic(long topicId, RequestContext context) {
         TopicMetadata topic =
-                topics.topicWithId(topicId).orElseThrow(() -> new ApiError.UnknownTopic("").asException());
+                topics.topicWithId(topicId).orElseThrow(() -> new TopicError.UnknownTopic("").asException());
         Resource resource = Resource.topic(topic.name());
         if (!access.allows(context, Operation.DESCRIBE, resource)) {
             var unused = access.deny(context, Operation.DESCRIBE, resource);
-            throw new ApiError.NotAuthorized(Operation.DESCRIBE.name(), Resource.Type.TOPIC.name(), "").asException();
+            throw new SecurityError.NotAuthorized(Operation.DESCRIBE.name(), Resource.Type.TOPIC.name(), "").asException();
         }
         return access.change(context, Operation.DELETE, resource, "delete-topic", Map.of(), () -> {
             requireDeletable(topic.name());
@@ -418,7 +420,7 @@ public final class AdminApi {
 
     private static void requireDeletable(String topic) {
         if (TopicName.isInternal(topic)) {
-            throw new ApiError.InvalidRequest("name", "internal topics cannot be deleted").asException();
+            throw new RequestError.InvalidRequest("name", "internal topics cannot be deleted").asException();
         }
     }
 

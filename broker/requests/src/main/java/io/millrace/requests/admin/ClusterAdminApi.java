@@ -9,7 +9,7 @@ import io.millrace.node.cluster.controller.LeaderTransferClient;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicPartition;
@@ -124,7 +124,7 @@ public final class ClusterAdminApi {
     private CompletionStage<ReassignmentPlan> reassign(ReassignPartitionsRequest request, RequestContext context) {
         if (request.hasTopic()) {
             if (request.getPartitionsCount() > 0) {
-                throw new ApiError.InvalidRequest("partitions", "cannot be combined with topic").asException();
+                throw new RequestError.InvalidRequest("partitions", "cannot be combined with topic").asException();
             }
             return controllerClient
                     .setReplicationFactor(
@@ -136,7 +136,7 @@ public final class ClusterAdminApi {
                     .thenApply(ReassignmentConversions::plan);
         }
         if (request.getPartitionsCount() > REASSIGNMENTS_MAX) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "partitions",
                             "must have at most " + REASSIGNMENTS_MAX + " entries; send the rest in a later request")
                     .asException();
@@ -167,7 +167,7 @@ public final class ClusterAdminApi {
     private CompletionStage<RebalanceReplicasResponse> balanceReplicas(
             RebalanceReplicasRequest request, RequestContext context) {
         if (request.getStop() && request.getDryRun()) {
-            throw new ApiError.InvalidRequest("stop", "cannot be combined with dry_run").asException();
+            throw new RequestError.InvalidRequest("stop", "cannot be combined with dry_run").asException();
         }
         ControllerCommand.RebalanceReplicas.Mode mode = request.getStop()
                 ? ControllerCommand.RebalanceReplicas.Mode.STOP

@@ -2,7 +2,7 @@ package io.millrace.requests.admin;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -48,13 +48,13 @@ public final class RecordDeletion {
 
     private CompletionStage<DeleteRecordsResponse> delete(DeleteRecordsRequest request, RequestContext context) {
         if (TopicName.isInternal(request.getTopic())) {
-            throw new ApiError.InvalidRequest("topic", "records cannot be deleted from internal topics").asException();
+            throw new RequestError.InvalidRequest("topic", "records cannot be deleted from internal topics").asException();
         }
         TopicMetadata topic = topics.topic(request.getTopic());
         PartitionTarget target = topics.partition(topic, request.getPartition());
         TopicSettings settings = parsedSettings.of(topic);
         if (settings.isCompacted() && !settings.hasRetention()) {
-            throw new ApiError.PolicyViolation("Cannot delete records from topic " + topic.name()
+            throw new RequestError.PolicyViolation("Cannot delete records from topic " + topic.name()
                             + ", because its cleanup.policy is compact. Set it to compact,delete first")
                     .asException();
         }

@@ -1,7 +1,7 @@
 package io.millrace.requests.admin;
 
 import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.RestoreTopicRequest;
 import io.millrace.protocol.v1.RestoreTopicResponse;
@@ -32,7 +32,7 @@ record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
         try {
             return TopicSettings.altered(source.description().settings(), request.getSettingsMap(), List.of());
         } catch (IllegalArgumentException e) {
-            throw new ApiError.InvalidRequest("settings", String.valueOf(e.getMessage())).asException();
+            throw new RequestError.InvalidRequest("settings", String.valueOf(e.getMessage())).asException();
         }
     }
 

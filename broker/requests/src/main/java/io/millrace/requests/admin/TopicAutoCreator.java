@@ -2,8 +2,8 @@ package io.millrace.requests.admin;
 
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -77,7 +77,7 @@ final class TopicAutoCreator {
         }
         if (thrown == null
                 || (ApiException.unwrap(thrown) instanceof ApiException e
-                        && e.error() instanceof ApiError.TopicAlreadyExists)) {
+                        && e.error() instanceof TopicError.TopicAlreadyExists)) {
             attempt.complete(true);
         } else {
             attempt.completeExceptionally(thrown);

@@ -1,8 +1,8 @@
 package io.millrace.requests.consume;
 
 import io.millrace.coordinator.filter.RecordFilter;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ConsumeSubscription;
 import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.MemberSubscription;
@@ -36,11 +36,11 @@ record ConsumeOptions(
      */
     static ConsumeOptions of(ConsumeSubscription request) {
         if (request.getTopicsCount() == 0 && request.getPattern().isEmpty()) {
-            throw new ApiError.InvalidRequest("topics", "must not be empty unless a pattern is set").asException();
+            throw new RequestError.InvalidRequest("topics", "must not be empty unless a pattern is set").asException();
         } else if (request.getStart() == SubscribePartition.End.UNRECOGNIZED) {
-            throw new ApiError.InvalidRequest("start", "must be EARLIEST or LATEST").asException();
+            throw new RequestError.InvalidRequest("start", "must be EARLIEST or LATEST").asException();
         } else if (request.getIsolation() == Isolation.UNRECOGNIZED) {
-            throw new ApiError.InvalidRequest("isolation", "must be READ_COMMITTED or READ_UNCOMMITTED").asException();
+            throw new RequestError.InvalidRequest("isolation", "must be READ_COMMITTED or READ_UNCOMMITTED").asException();
         }
         RecordFilter.checkLength(request.getFilter()); // the first fetch compiles it
         int records = inRange(
@@ -76,7 +76,7 @@ record ConsumeOptions(
         if (requested != 0 && (requested < min || requested > max)) {
             String problem =
                     "is " + Integer.toUnsignedString(requested) + ", but must be 0 or between " + min + " and ";
-            throw new ApiError.InvalidRequest(field, problem + max).asException();
+            throw new RequestError.InvalidRequest(field, problem + max).asException();
         }
         return requested == 0 ? defaultValue : requested;
     }

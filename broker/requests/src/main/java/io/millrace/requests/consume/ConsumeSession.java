@@ -2,6 +2,8 @@ package io.millrace.requests.consume;
 
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;
@@ -115,7 +117,7 @@ final class ConsumeSession implements StreamMembership.Listener {
             String problem =
                     "is " + commit.getOffset() + ", but must be between 0 and the end of the delivered records, "
                             + Math.max(0, partition.position());
-            reject(commit.getTopic(), commit.getPartition(), new ApiError.InvalidRequest("offset", problem));
+            reject(commit.getTopic(), commit.getPartition(), new RequestError.InvalidRequest("offset", problem));
         } else if (partition.commit(commit.getOffset())) {
             progressMillis = clock.getAsLong();
         }
@@ -142,7 +144,7 @@ final class ConsumeSession implements StreamMembership.Listener {
         reject(
                 name,
                 partition,
-                new ApiError.PartitionNotOwned(options.group(), membership.memberId(), name, partition));
+                new GroupError.PartitionNotOwned(options.group(), membership.memberId(), name, partition));
     }
 
     private void reject(String topic, int partition, ApiError error) {
@@ -273,7 +275,7 @@ final class ConsumeSession implements StreamMembership.Listener {
         if (!sending && (isClosing() || uncommittedRecords() == 0)) {
             progressMillis = now;
         } else if (now - progressMillis >= options.processingTimeoutMillis()) {
-            onFailure(new ApiError.ConsumerStalled(options.processingTimeoutMillis()));
+            onFailure(new RequestError.ConsumerStalled(options.processingTimeoutMillis()));
         }
     }
 

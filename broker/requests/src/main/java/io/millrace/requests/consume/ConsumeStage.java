@@ -12,6 +12,8 @@ import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.ConsumeRequest;
@@ -121,7 +123,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
                 streams.add(
                         caller,
                         ended,
-                        () -> events.invoke(() -> abort(ApiError.BrokerNotReady.STOPPING.asException())));
+                        () -> events.invoke(() -> abort(ClusterError.BrokerNotReady.STOPPING.asException())));
             } catch (ApiException full) {
                 failStage(full);
                 return;
@@ -193,7 +195,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
         }
 
         private ApiException invalid(String field, String problem) {
-            return new ApiError.InvalidRequest(field, problem).asException();
+            return new RequestError.InvalidRequest(field, problem).asException();
         }
 
         /** Ends the stream for the client at once. The session closes in the background. */

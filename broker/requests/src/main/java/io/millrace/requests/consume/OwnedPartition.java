@@ -2,6 +2,8 @@ package io.millrace.requests.consume;
 
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchedPartition;
@@ -185,7 +187,7 @@ final class OwnedPartition {
             return;
         }
         backOff();
-        if (error instanceof ApiError.OffsetOutOfRange) {
+        if (error instanceof PartitionError.OffsetOutOfRange) {
             phase = Phase.NEEDS_OFFSET_RANGE;
         } else if (!isRetriable(error)) {
             onFailure.accept(error);
@@ -198,8 +200,8 @@ final class OwnedPartition {
      */
     static boolean isRetriable(ApiError error) {
         return error.temporary()
-                || error instanceof ApiError.UnknownTopic
-                || error instanceof ApiError.UnknownPartition
+                || error instanceof TopicError.UnknownTopic
+                || error instanceof TopicError.UnknownPartition
                 || StreamMembership.isFenced(error);
     }
 

@@ -2,6 +2,7 @@ package io.millrace.requests.consume;
 
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.LeaveGroupRequest;
@@ -166,7 +167,7 @@ final class StreamMembership {
     }
 
     static boolean isFenced(ApiError error) {
-        return error instanceof ApiError.UnknownMember || error instanceof ApiError.FencedMemberEpoch;
+        return error instanceof GroupError.UnknownMember || error instanceof GroupError.FencedMemberEpoch;
     }
 
     private void lose() {

@@ -10,6 +10,7 @@ import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
@@ -451,7 +452,7 @@ public final class FetchApi {
     }
 
     private static FetchedPartition failed(MultiPartitionFetch.FetchSpec spec, @Nullable ApiError error) {
-        ApiError reported = error == null ? new ApiError.UnknownTopic(spec.topic()) : error;
+        ApiError reported = error == null ? new TopicError.UnknownTopic(spec.topic()) : error;
         return FetchResult.failed(spec.topic(), spec.partition(), spec.offset(), reported);
     }
 

@@ -3,6 +3,8 @@ package io.millrace.requests.fetch;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -308,7 +310,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     /** Hides an outage from a read that was not prefetched, or whose block the cache has evicted. */
     private CompletionStage<PartitionReply> afterFailedRead(PartitionTarget target, Throwable thrown) {
         context.prefetches.removeIf(position -> position.partition().equals(target.key()));
-        return is(thrown, ApiError.RemoteStorageUnavailable.class)
+        return is(thrown, PartitionError.RemoteStorageUnavailable.class)
                 ? offsetsOnly(target)
                 : CompletableFuture.failedFuture(thrown);
     }
@@ -319,7 +321,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
 
     /** Ends a wait without an error after an overload or outage. An error would make the client fetch again at once. */
     private CompletionStage<PartitionReply> afterFailedWait(PartitionTarget target, Throwable thrown) {
-        if (!is(thrown, ApiError.Overloaded.class) && !is(thrown, ApiError.RemoteStorageUnavailable.class)) {
+        if (!is(thrown, RequestError.Overloaded.class) && !is(thrown, PartitionError.RemoteStorageUnavailable.class)) {
             return CompletableFuture.failedFuture(thrown);
         }
         Executor later = CompletableFuture.delayedExecutor(OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, executor);

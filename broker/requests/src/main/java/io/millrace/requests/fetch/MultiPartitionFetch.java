@@ -1,6 +1,7 @@
 package io.millrace.requests.fetch;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.record.RecordLimits;
@@ -239,6 +240,6 @@ final class MultiPartitionFetch {
                 : new Outcome(
                         spec,
                         null,
-                        new ApiError.NoLeader(spec.topic(), spec.partition(), OptionalInt.empty(), Optional.empty()));
+                        new PartitionError.NoLeader(spec.topic(), spec.partition(), OptionalInt.empty(), Optional.empty()));
     }
 }

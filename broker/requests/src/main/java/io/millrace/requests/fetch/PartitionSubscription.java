@@ -7,6 +7,7 @@ import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
@@ -153,7 +154,7 @@ final class PartitionSubscription {
         authorize();
         PartitionTarget target = topics.partition(topics.readableTopic(request.getTopic()), request.getPartition());
         if (topicId >= 0 && topicId != target.topicId()) {
-            throw new ApiError.UnknownTopic(request.getTopic()).asException();
+            throw new TopicError.UnknownTopic(request.getTopic()).asException();
         }
         topicId = target.topicId();
         return target;

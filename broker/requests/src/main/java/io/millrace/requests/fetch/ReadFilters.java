@@ -8,7 +8,7 @@ import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.requests.memory.ResponseMemoryPool;
@@ -33,7 +33,7 @@ final class ReadFilters {
     private final Executor executor = task -> {
         Tenant tenant = Tenant.current();
         if (!waiting.tryAdd(tenant, 1)) {
-            throw new ApiError.Overloaded("too many reads are waiting for their filters", 0).asException();
+            throw new RequestError.Overloaded("too many reads are waiting for their filters", 0).asException();
         }
         threads.execute(() -> {
             waiting.remove(tenant, 1);
@@ -101,7 +101,7 @@ final class ReadFilters {
 
         private RecordFilter compile() {
             if (context.isClosed()) {
-                throw new ApiError.Overloaded("the call ended while it waited for its filter", 0).asException();
+                throw new RequestError.Overloaded("the call ended while it waited for its filter", 0).asException();
             }
             return RecordFilter.compile(expression);
         }

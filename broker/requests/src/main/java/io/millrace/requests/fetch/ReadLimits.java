@@ -1,7 +1,7 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.FetchRequest;
 
 /**
@@ -92,6 +92,6 @@ record ReadLimits(int maxBytes, int minBytes, int waitMillis) {
     }
 
     static ApiException invalid(String field, String problem) {
-        return new ApiError.InvalidRequest(field, problem).asException();
+        return new RequestError.InvalidRequest(field, problem).asException();
     }
 }

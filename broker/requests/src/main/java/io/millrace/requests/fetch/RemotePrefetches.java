@@ -2,6 +2,7 @@ package io.millrace.requests.fetch;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
 import java.util.List;
@@ -91,7 +92,7 @@ final class RemotePrefetches {
     private synchronized void onBackoffEnded(Position position, Throwable thrown) {
         if (downloads.remove(position, new Download(State.BACKING_OFF, null))
                 && ApiException.unwrap(thrown) instanceof ApiException failure
-                && failure.error() instanceof ApiError.RemoteObjectDamaged damage) {
+                && failure.error() instanceof PartitionError.RemoteObjectDamaged damage) {
             downloads.put(position, new Download(State.DAMAGED, damage));
         }
         listener.run();

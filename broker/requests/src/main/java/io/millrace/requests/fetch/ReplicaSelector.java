@@ -1,7 +1,7 @@
 package io.millrace.requests.fetch;
 
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.Leader;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.requests.metadata.LeaderHints;
@@ -54,7 +54,7 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
                 return new Selection(target, leader.broker(), (int) leader.term(), OptionalInt.empty());
             }
         }
-        throw new ApiError.NoLeader(
+        throw new PartitionError.NoLeader(
                         target.topic(), target.partition(), leaders.remoteLeader(target, caller), Optional.empty())
                 .asException();
     }

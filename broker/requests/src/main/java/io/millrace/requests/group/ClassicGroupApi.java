@@ -25,7 +25,9 @@ import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.config.BrokerSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -126,7 +128,7 @@ public final class ClassicGroupApi {
                         partition)
                 .flatMap(leader -> topics.metadata().broker(leader.broker().getAsInt()))
                 .flatMap(broker -> CoordinatorAddress.of(broker, context))
-                .orElseThrow(() -> new ApiError.CoordinatorUnavailable(
+                .orElseThrow(() -> new RequestError.CoordinatorUnavailable(
                                 "the group's coordinator is being elected, is loading or lacks this listener")
                         .asException()));
     }
@@ -240,7 +242,7 @@ public final class ClassicGroupApi {
 
     static void checkBytes(String what, long bytes, long limitBytes) {
         if (bytes > limitBytes) {
-            throw new ApiError.MessageTooLarge(what, bytes, limitBytes).asException();
+            throw new RecordError.MessageTooLarge(what, bytes, limitBytes).asException();
         }
     }
 
@@ -277,7 +279,7 @@ public final class ClassicGroupApi {
                     if (reply.hasClassicDescribed()) {
                         return reply.getClassicDescribed();
                     } else if (reply.getDescribed().getProtocol().equals(ConsumerGroup.CONSUMER_PROTOCOL)) {
-                        throw new ApiError.UnknownGroup(group).asException();
+                        throw new GroupError.UnknownGroup(group).asException();
                     }
                     groupAccess.requireDescription(context, reply.getDescribed());
                     return asClassic(reply.getDescribed());

@@ -2,7 +2,7 @@ package io.millrace.requests.group;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.HeartbeatResponse;
@@ -52,7 +52,7 @@ final class GroupAccess {
     /** Checks topics that the request did not name. Only the audit log gets the name of one that is denied. */
     private void requireWithoutNaming(RequestContext caller, Operation operation, Stream<String> topics) {
         if (!access.deniedTopics(caller, operation, topics).isEmpty()) {
-            throw new ApiError.NotAuthorized(operation.name(), Resource.Type.TOPIC.name(), "").asException();
+            throw new SecurityError.NotAuthorized(operation.name(), Resource.Type.TOPIC.name(), "").asException();
         }
     }
 }

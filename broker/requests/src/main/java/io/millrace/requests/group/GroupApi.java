@@ -22,6 +22,9 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.PartitionKey;
@@ -343,7 +346,7 @@ public final class GroupApi {
                     if (request.getRequireStable()
                             && GroupMessages.keys(offsets.getUnstableList()).stream()
                                     .anyMatch(selected)) {
-                        throw new ApiError.UnstableOffsets(request.getGroup()).asException();
+                        throw new GroupError.UnstableOffsets(request.getGroup()).asException();
                     }
                     FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
                     for (StoredOffset offset : offsets.getOffsetsList()) {
@@ -452,7 +455,7 @@ public final class GroupApi {
                                 Math.max(range.logStartOffset(), Math.min(request.getOffset(), range.highWatermark())));
             }
             case TO_NOT_SET ->
-                throw new ApiError.InvalidRequest("to", "must be one of earliest, latest, timestamp_millis, offset")
+                throw new RequestError.InvalidRequest("to", "must be one of earliest, latest, timestamp_millis, offset")
                         .asException();
         };
     }
@@ -542,7 +545,7 @@ public final class GroupApi {
     private static TopicMetadata consumableTopic(ClusterMetadata metadata, String name, long id) {
         return metadata.topic(name)
                 .filter(topic -> !TopicName.isInternal(name) && (id == 0 || id == topic.id()))
-                .orElseThrow(() -> new ApiError.UnknownTopic(name).asException());
+                .orElseThrow(() -> new TopicError.UnknownTopic(name).asException());
     }
 
     private long timeout(RequestContext context) {

@@ -16,6 +16,10 @@ import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -153,7 +157,7 @@ public final class GroupOffsetsApi {
             if (target != null && position.metadata().length() > METADATA_LENGTH_MAX) {
                 errors.put(
                         position.partition(),
-                        new ApiError.MessageTooLarge("the metadata", metadataBytes, METADATA_LENGTH_MAX));
+                        new RecordError.MessageTooLarge("the metadata", metadataBytes, METADATA_LENGTH_MAX));
             } else if (target != null) {
                 OffsetAndMetadata offset =
                         new OffsetAndMetadata(position.offset(), position.metadata(), position.leaderEpoch());
@@ -232,7 +236,7 @@ public final class GroupOffsetsApi {
                                     new OffsetOrError(OffsetAndMetadata.of(entry), Optional.empty())));
                     if (requireStable) {
                         OffsetOrError unstable =
-                                new OffsetOrError(NO_OFFSET, Optional.of(new ApiError.UnstableOffsets(group)));
+                                new OffsetOrError(NO_OFFSET, Optional.of(new GroupError.UnstableOffsets(group)));
                         GroupMessages.keys(offsets.getUnstableList())
                                 .forEach(partition -> stored.put(partition, unstable));
                     }
@@ -251,7 +255,7 @@ public final class GroupOffsetsApi {
                         offsets.getOffsetsList().stream().map(GroupMessages::partitionOf),
                         GroupMessages.keys(offsets.getUnstableList()).stream())
                 .anyMatch(partition -> partition.topicId() > metadataIndex)) {
-            throw new ApiError.CoordinatorUnavailable("this broker does not know all topics of the group yet")
+            throw new RequestError.CoordinatorUnavailable("this broker does not know all topics of the group yet")
                     .asException();
         }
         return offsets;
@@ -305,7 +309,7 @@ public final class GroupOffsetsApi {
                         Set<PartitionKey> subscribed = GroupMessages.keys(deleted.getSubscribedList());
                         resolved.targets().forEach((partition, target) -> {
                             if (subscribed.contains(target.key())) {
-                                resolved.errors().put(partition, new ApiError.GroupNotEmpty(group, 1));
+                                resolved.errors().put(partition, new GroupError.GroupNotEmpty(group, 1));
                             }
                         });
                         return resolved.errors();
@@ -335,12 +339,12 @@ public final class GroupOffsetsApi {
             if (denial != null) {
                 resolved.errors().put(partition, denial);
             } else if (topic == null) {
-                resolved.errors().put(partition, new ApiError.UnknownTopic(name));
+                resolved.errors().put(partition, new TopicError.UnknownTopic(name));
             } else if (!topic.hasPartition(partition.partition())) {
                 resolved.errors()
                         .put(
                                 partition,
-                                new ApiError.UnknownPartition(name, partition.partition(), topic.partitionCount()));
+                                new TopicError.UnknownPartition(name, partition.partition(), topic.partitionCount()));
             } else {
                 resolved.targets().put(partition, new PartitionTarget(name, topic.id(), partition.partition()));
             }

@@ -1,7 +1,9 @@
 package io.millrace.requests.group;
 
 import io.millrace.coordinator.group.state.MemberSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.MemberSubscription;
 import io.millrace.requests.request.RequestContext;
@@ -58,7 +60,7 @@ public final class GroupRequestValidator {
                 "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
         for (String topic : topics) {
             TopicName.validationErrorForCreate(topic).ifPresent(problem -> {
-                throw new ApiError.InvalidTopicName(topic, problem).asException();
+                throw new TopicError.InvalidTopicName(topic, problem).asException();
             });
         }
     }
@@ -114,13 +116,13 @@ public final class GroupRequestValidator {
 
     static void checkSize(int bytes) {
         if (bytes > REQUEST_BYTES_MAX) {
-            throw new ApiError.MessageTooLarge("the request", bytes, REQUEST_BYTES_MAX).asException();
+            throw new RecordError.MessageTooLarge("the request", bytes, REQUEST_BYTES_MAX).asException();
         }
     }
 
     public static void check(boolean condition, String field, String rule) {
         if (!condition) {
-            throw new ApiError.InvalidRequest(field, rule).asException();
+            throw new RequestError.InvalidRequest(field, rule).asException();
         }
     }
 }

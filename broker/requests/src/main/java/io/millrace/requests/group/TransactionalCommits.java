@@ -10,8 +10,8 @@ import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.requests.request.AccessControl;
@@ -74,12 +74,12 @@ public final class TransactionalCommits {
                 .commitInTransaction(request.setTransactionNumber(number).build(), deadline)
                 .exceptionallyCompose(thrown -> {
                     if (ApiException.unwrap(thrown) instanceof ApiException known
-                            && known.error() instanceof ApiError.InvalidTransactionState ended) {
+                            && known.error() instanceof TransactionError.InvalidTransactionState ended) {
                         // Only the transaction coordinator knows why the transaction has ended.
                         return transactions
                                 .verify(id, producer, group, deadline)
                                 .thenApply(next -> {
-                                    throw new ApiError.InvalidTransactionState(id, ended.problem()).asException();
+                                    throw new TransactionError.InvalidTransactionState(id, ended.problem()).asException();
                                 });
                     }
                     return CompletableFuture.failedFuture(thrown);

@@ -1,6 +1,6 @@
 package io.millrace.requests.health;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
@@ -67,7 +67,7 @@ public final class Readiness {
      */
     public void require(Condition condition) {
         if (!met.contains(condition)) {
-            throw new ApiError.BrokerNotReady(
+            throw new ClusterError.BrokerNotReady(
                             missing().stream().map(Condition::missing).toList())
                     .asException();
         }

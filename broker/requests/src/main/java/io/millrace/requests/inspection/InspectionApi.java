@@ -12,7 +12,7 @@ import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.ActiveReassignment;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.Leader;
@@ -367,7 +367,7 @@ public final class InspectionApi {
         access.require(context, Operation.DESCRIBE, Resource.topic(name));
         TopicMetadata topic = find(name);
         if (!topic.hasPartition(number)) {
-            throw new ApiError.UnknownPartition(name, number, topic.partitionCount()).asException();
+            throw new TopicError.UnknownPartition(name, number, topic.partitionCount()).asException();
         }
         return inspect(topic, number);
     }

@@ -1,6 +1,6 @@
 package io.millrace.requests.memory;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.LongSupplier;
@@ -30,7 +30,7 @@ public final class RequestMemoryPool {
         connections.compute(connection, (key, held) -> {
             long total = (held == null ? 0 : held) + bytes;
             if (total > limit) {
-                throw new ApiError.Overloaded("too many bytes are pending on this connection", limit).asException();
+                throw new RequestError.Overloaded("too many bytes are pending on this connection", limit).asException();
             }
             return total == 0 ? null : total;
         });

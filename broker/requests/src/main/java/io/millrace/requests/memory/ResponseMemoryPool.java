@@ -2,7 +2,7 @@ package io.millrace.requests.memory;
 
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.security.Principal;
@@ -223,7 +223,7 @@ public final class ResponseMemoryPool {
 
         private void hold(long size, long available) {
             if (size > held && size - held > available) {
-                throw new ApiError.Overloaded(
+                throw new RequestError.Overloaded(
                                 "too many responses are waiting for clients to read them, on this or other connections",
                                 bytesMax.getAsLong())
                         .asException();

@@ -2,6 +2,8 @@ package io.millrace.requests.metadata;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -57,7 +59,7 @@ public final class HighWatermarkCache {
                     update(partition.key(), end);
                     return offset <= end
                             ? Optional.empty()
-                            : Optional.of(new ApiError.OffsetBeyondLogEnd(
+                            : Optional.of(new GroupError.OffsetBeyondLogEnd(
                                     partition.topic(), partition.partition(), offset, end));
                 });
     }
@@ -65,7 +67,7 @@ public final class HighWatermarkCache {
     private static ApiError lookupError(PartitionTarget partition, @Nullable Throwable thrown) {
         return thrown != null && ApiException.unwrap(thrown) instanceof ApiException cached
                 ? cached.error()
-                : new ApiError.NoLeader(
+                : new PartitionError.NoLeader(
                         partition.topic(), partition.partition(), OptionalInt.empty(), Optional.empty());
     }
 

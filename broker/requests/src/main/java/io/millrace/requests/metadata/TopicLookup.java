@@ -2,7 +2,8 @@ package io.millrace.requests.metadata;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.TopicName;
 import io.millrace.requests.health.Readiness;
@@ -34,7 +35,7 @@ public final class TopicLookup {
 
     /** Returns the topic with this name. Throws {@code UNKNOWN_TOPIC} or {@code BROKER_NOT_READY}. */
     public TopicMetadata topic(String name) {
-        return metadata().topic(name).orElseThrow(() -> new ApiError.UnknownTopic(shortened(name)).asException());
+        return metadata().topic(name).orElseThrow(() -> new TopicError.UnknownTopic(shortened(name)).asException());
     }
 
     /** Returns the topic with this id, or empty if it does not exist. */
@@ -59,7 +60,7 @@ public final class TopicLookup {
     /** Returns a partition of the topic. Throws {@code UNKNOWN_PARTITION} if the topic has no such partition. */
     public PartitionTarget partition(TopicMetadata topic, int partition) {
         if (!topic.hasPartition(partition)) {
-            throw new ApiError.UnknownPartition(topic.name(), partition, topic.partitionCount()).asException();
+            throw new TopicError.UnknownPartition(topic.name(), partition, topic.partitionCount()).asException();
         }
         return new PartitionTarget(topic.name(), topic.id(), partition);
     }
@@ -70,7 +71,7 @@ public final class TopicLookup {
      */
     public TopicMetadata readableTopic(String name) {
         if (name.equals(TopicName.SCHEDULER_PAYLOADS)) {
-            throw new ApiError.InvalidRequest("topic", "clients cannot read the internal topic " + name).asException();
+            throw new RequestError.InvalidRequest("topic", "clients cannot read the internal topic " + name).asException();
         }
         return topic(name);
     }

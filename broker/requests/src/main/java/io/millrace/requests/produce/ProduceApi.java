@@ -4,8 +4,8 @@ import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.cluster.controller.ProducerIdManager;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -311,7 +311,7 @@ public final class ProduceApi {
             @Override
             public CompletableFuture<ProduceValidator.ValidatedProduce> validate() {
                 if (asLeader && work.get() >= REQUEST_WORK_MAX) {
-                    throw new ApiError.Overloaded(
+                    throw new RequestError.Overloaded(
                                     "the request has too many bytes to decompress or validate", REQUEST_WORK_MAX)
                             .asException();
                 }
@@ -335,7 +335,7 @@ public final class ProduceApi {
             @Override
             public void checkAfterWait() {
                 if (context.isClosed() || gateway.nowMillis() >= deadlineMillis) {
-                    throw new ApiError.RequestTimedOut().asException();
+                    throw new RequestError.RequestTimedOut().asException();
                 }
                 authorize(request, transaction, context.caller());
             }
@@ -379,7 +379,7 @@ public final class ProduceApi {
         }
         return response.thenApply(reply -> {
             if (produce.imported() && ((PartitionReply.Produced) reply).baseOffset() == NOTHING_WRITTEN) {
-                throw new ApiError.InvalidRequest(
+                throw new RequestError.InvalidRequest(
                                 "base_offset", "is not the end of the log, or the leader still deduplicates")
                         .asException();
             }

@@ -6,6 +6,8 @@ import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.producer.SequencePolicy;
@@ -143,11 +145,11 @@ public final class ProduceValidator {
 
     ValidatedProduce validate(ProduceRequest request, Options options) {
         if (TopicName.isInternal(request.getTopic())) {
-            throw new ApiError.InvalidRequest("topic", "clients cannot write to internal topics").asException();
+            throw new RequestError.InvalidRequest("topic", "clients cannot write to internal topics").asException();
         }
         TopicMetadata topic = topics.topic(request.getTopic());
         if (request.getMode() == ProduceRequest.Mode.UNRECOGNIZED) {
-            throw new ApiError.InvalidRequest("mode", "unknown mode " + request.getModeValue()).asException();
+            throw new RequestError.InvalidRequest("mode", "unknown mode " + request.getModeValue()).asException();
         }
         TopicSettings settings = settingsCache.of(topic);
         if (request.getPreserveOffsets()) {
@@ -157,7 +159,7 @@ public final class ProduceValidator {
         return switch (request.getPayloadCase()) {
             case RECORDS -> validateRecords(topic, settings, request, options.schemas());
             case RECORD_BATCHES -> validateBatches(topic, settings, request, options);
-            case PAYLOAD_NOT_SET -> throw new ApiError.EmptyBatch().asException();
+            case PAYLOAD_NOT_SET -> throw new RecordError.EmptyBatch().asException();
         };
     }
 
@@ -198,7 +200,7 @@ public final class ProduceValidator {
                         ? requestBytesMax
                         : Math.min(requestBytesMax, RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
                 if (size > limit) {
-                    throw new ApiError.MessageTooLarge(
+                    throw new RecordError.MessageTooLarge(
                                     "the request (uncompressed, plus a 16-byte deduplication hash per record)",
                                     size,
                                     limit)
@@ -220,7 +222,7 @@ public final class ProduceValidator {
             TopicMetadata topic, TopicSettings settings, ProduceRequest request, SchemaRules schemas) {
         List<Record> records = request.getRecords().getRecordsList();
         if (records.isEmpty()) {
-            throw new ApiError.EmptyBatch().asException();
+            throw new RecordError.EmptyBatch().asException();
         }
         PartitionTarget target = topics.partition(
                 topic, request.hasPartition() ? request.getPartition() : choosePartition(topic, records.get(0)));
@@ -238,7 +240,7 @@ public final class ProduceValidator {
             Record record = records.get(i);
             long timestamp = record.getTimestampMillis() == 0 || usesLogAppendTime ? now : record.getTimestampMillis();
             Optional<ApiError> problem = timestamp < 0
-                    ? Optional.of(new ApiError.InvalidRequest(
+                    ? Optional.of(new RequestError.InvalidRequest(
                             TIMESTAMP_FIELD, timestamp + " in record " + i + " is negative"))
                     : rules.check(record.hasKey(), timestamp);
             if (problem.isPresent()) {
@@ -280,7 +282,7 @@ public final class ProduceValidator {
             return;
         }
         if (!builder.tryAppend(timestamp, key, value, headers)) {
-            throw new ApiError.MessageTooLarge(
+            throw new RecordError.MessageTooLarge(
                             "the request up to record " + index,
                             builder.sizeWith(timestamp, key, value, headers),
                             requestBytesMax)
@@ -296,9 +298,9 @@ public final class ProduceValidator {
         PartitionTarget target = topics.partition(topic, request.getPartition());
         Bytes bytes = ByteStrings.takeOwnership(request.getRecordBatches());
         if (bytes.size() > requestBytesMax) {
-            throw new ApiError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
+            throw new RecordError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
         } else if (settings.deduplication().isPresent()) {
-            throw new ApiError.InvalidRequest("preserve_offsets", "needs a topic without deduplication").asException();
+            throw new RequestError.InvalidRequest("preserve_offsets", "needs a topic without deduplication").asException();
         }
         try {
             int recordCount = checkImported(bytes, request, trusted);
@@ -334,13 +336,13 @@ public final class ProduceValidator {
                     || request.hasTransaction()
                     || !request.hasPartition()
                     || batch.nextOffset() > Long.MAX_VALUE / 2) {
-                throw new ApiError.InvalidRequest(
+                throw new RequestError.InvalidRequest(
                                 "preserve_offsets",
                                 "needs a partition, and one empty batch or consecutive batches with records,"
                                         + " without a producer id or a transaction, below offset 2^62")
                         .asException();
             } else if (largest > limit) { // Routes and dead letters write it again.
-                throw new ApiError.MessageTooLarge("a record", largest, limit).asException();
+                throw new RecordError.MessageTooLarge("a record", largest, limit).asException();
             }
             RecordRules.checkHeaderCount(sizes.headersMax(), trusted ? Integer.MAX_VALUE : IMPORTED_HEADERS_MAX)
                     .ifPresent(error -> {
@@ -362,27 +364,27 @@ public final class ProduceValidator {
         long segmentBytes =
                 Math.max(KAFKA_SEGMENT_BYTES_MIN, settings.segmentBytes().orElse(limit));
         if (sizeBytes > limit) {
-            throw new ApiError.MessageTooLarge("the batch (limited by max.message.bytes)", sizeBytes, limit)
+            throw new RecordError.MessageTooLarge("the batch (limited by max.message.bytes)", sizeBytes, limit)
                     .asException();
         } else if (sizeBytes > segmentBytes) {
-            throw new ApiError.MessageTooLarge(BATCH_IN_SEGMENT, sizeBytes, segmentBytes).asException();
+            throw new RecordError.MessageTooLarge(BATCH_IN_SEGMENT, sizeBytes, segmentBytes).asException();
         }
     }
 
     private ValidatedProduce validateBatches(
             TopicMetadata topic, TopicSettings settings, ProduceRequest request, Options options) {
         if (!request.hasPartition()) {
-            throw new ApiError.InvalidRequest("partition", "is required for encoded batches").asException();
+            throw new RequestError.InvalidRequest("partition", "is required for encoded batches").asException();
         }
         PartitionTarget target = topics.partition(topic, request.getPartition());
         ByteString bytes = request.getRecordBatches();
         if (bytes.isEmpty()) {
-            throw new ApiError.EmptyBatch().asException();
+            throw new RecordError.EmptyBatch().asException();
         } else if (options.kafkaClient()) {
             checkKafkaBatchSize(bytes.size(), settings);
         }
         if (bytes.size() > requestBytesMax) {
-            throw new ApiError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
+            throw new RecordError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
         }
         Bytes batches = ByteStrings.takeOwnership(bytes);
         ValidationResults messages = new ValidationResults();
@@ -480,18 +482,18 @@ public final class ProduceValidator {
             idempotent |= batch.hasProducer();
             if (idempotent && seen > 1) {
                 // A request has a single outcome, so it must not be partly a duplicate.
-                throw new ApiError.InvalidRequest(
+                throw new RequestError.InvalidRequest(
                                 "record_batches", "an idempotent batch must be the only batch in its request")
                         .asException();
             } else if (seen > 1 && batches.size() > RecordLimits.ORDINARY_REQUEST_BYTES_MAX) {
                 // A request becomes one log entry, and a fetch of any of its batches reads all of it.
-                throw new ApiError.MessageTooLarge(
+                throw new RecordError.MessageTooLarge(
                                 "a request with several batches",
                                 batches.size(),
                                 RecordLimits.ORDINARY_REQUEST_BYTES_MAX)
                         .asException();
             } else if (batch.isCompressed() && ++compressed > COMPRESSED_BATCHES_MAX) {
-                throw new ApiError.InvalidRequest(
+                throw new RequestError.InvalidRequest(
                                 "record_batches",
                                 "more than " + COMPRESSED_BATCHES_MAX + " are compressed; use larger batches")
                         .asException();
@@ -525,14 +527,14 @@ public final class ProduceValidator {
     }
 
     private static Optional<ApiError> invalidBatch(String problem) {
-        return Optional.of(new ApiError.InvalidRequest("record_batches", problem));
+        return Optional.of(new RequestError.InvalidRequest("record_batches", problem));
     }
 
     /** Checks a batch against the limits and the topic's settings. */
     private Optional<ApiError> checkBatch(
             RecordBatch batch, RecordBatch.RecordSizes sizes, TopicSettings settings, Options options) {
         if (!settings.compression().allows(batch.compression())) {
-            return Optional.of(new ApiError.CompressionNotAllowed(batch.compression(), settings.compression()));
+            return Optional.of(new RecordError.CompressionNotAllowed(batch.compression(), settings.compression()));
         }
         int limit = options.kafkaClient()
                 ? settings.decompressedMessageBytesMax(requestBytesMax)
@@ -545,9 +547,9 @@ public final class ProduceValidator {
     private ApiError corrupt(CorruptRecordBatchException e) {
         return e.reason() == CorruptRecordBatchException.Reason.TOO_LARGE
                 // Decompression stops at the limit, so the real size is unknown.
-                ? new ApiError.MessageTooLarge(
+                ? new RecordError.MessageTooLarge(
                         "the decompressed request", decompressedBytesMax + 1L, decompressedBytesMax)
-                : new ApiError.CorruptBatch(String.valueOf(e.getMessage()), e.position());
+                : new RecordError.CorruptBatch(String.valueOf(e.getMessage()), e.position());
     }
 
     private Optional<ApiError> recordTooLarge(RecordBatch batch, int limit) {
@@ -556,7 +558,7 @@ public final class ProduceValidator {
             Optional<ApiError> found =
                     tooLarge(i, (long) RecordBatch.HEADER_SIZE + records.sizeInBytes(), records.headerCount(), limit);
             if (found.isPresent()) {
-                return Optional.of(new ApiError.InvalidRecord(i, found.get()));
+                return Optional.of(new RecordError.InvalidRecord(i, found.get()));
             }
         }
         return Optional.empty();
@@ -564,7 +566,7 @@ public final class ProduceValidator {
 
     private static Optional<ApiError> tooLarge(int index, long sizeBytes, int headerCount, int limit) {
         return sizeBytes > limit
-                ? Optional.of(new ApiError.MessageTooLarge("record " + index, sizeBytes, limit))
+                ? Optional.of(new RecordError.MessageTooLarge("record " + index, sizeBytes, limit))
                 : RecordRules.checkHeaderCount(headerCount, RecordLimits.HEADERS_MAX);
     }
 

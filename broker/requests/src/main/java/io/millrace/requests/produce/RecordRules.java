@@ -4,6 +4,8 @@ import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.setting.Setting;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
@@ -37,7 +39,7 @@ public final class RecordRules {
     /** Returns the error for a record, or empty if it is valid. */
     Optional<ApiError> check(boolean hasKey, long timestampMillis) {
         if (requiresKey && !hasKey) {
-            return Optional.of(new ApiError.InvalidRequest(
+            return Optional.of(new RequestError.InvalidRequest(
                     "records.key", "is required, because the topic's cleanup.policy includes compact"));
         } else if (isTooFarAhead(timestampMillis)) {
             return outOfRange(timestampMillis, aheadMillisMax, "ahead of", TopicSetting.MESSAGE_TIMESTAMP_AFTER_MAX_MS);
@@ -52,18 +54,18 @@ public final class RecordRules {
         boolean isAhead = isTooFarAhead(batch.maxTimestampMillis());
         if (isAhead || requiresKey || schemas.isEnabled() || behindMillisMax != TopicSettings.NO_LIMIT) {
             RecordCursor records = batch.cursor(decompressedBytesMax);
-            List<ApiError.InvalidRecord> invalid = new ArrayList<>();
+            List<RecordError.InvalidRecord> invalid = new ArrayList<>();
             for (int i = 0; (invalid.isEmpty() || errors <= LATER_ERRORS_MAX) && records.next(); i++) {
                 Optional<ApiError> found = check(records.key() != null, records.timestampMillis())
                         .or(() -> schemas.check(records.key(), records.value()));
                 if (found.isPresent()) {
-                    invalid.add(new ApiError.InvalidRecord(i, found.get()));
+                    invalid.add(new RecordError.InvalidRecord(i, found.get()));
                     errors++;
                 }
             }
             if (!invalid.isEmpty()) {
-                ApiError.InvalidRecord first = invalid.remove(0);
-                return Optional.of(new ApiError.InvalidRecord(first.index(), first.cause(), invalid));
+                RecordError.InvalidRecord first = invalid.remove(0);
+                return Optional.of(new RecordError.InvalidRecord(first.index(), first.cause(), invalid));
             }
         }
         return isAhead ? check(true, batch.maxTimestampMillis()) : Optional.empty();
@@ -73,7 +75,7 @@ public final class RecordRules {
     public static Optional<ApiError> checkHeaderCount(int count, int countMax) {
         return count <= countMax
                 ? Optional.empty()
-                : Optional.of(new ApiError.InvalidRequest(
+                : Optional.of(new RequestError.InvalidRequest(
                         "records.headers",
                         "a record has " + count + " headers; the limit is " + countMax + ". Move data to the value"));
     }
@@ -85,7 +87,7 @@ public final class RecordRules {
                     .map(it -> new Header(it.getKey(), it.hasValue() ? ByteStrings.toBytes(it.getValue()) : null))
                     .toList();
         } catch (IllegalArgumentException e) {
-            throw new ApiError.InvalidRequest("records.headers", String.valueOf(e.getMessage())).asException();
+            throw new RequestError.InvalidRequest("records.headers", String.valueOf(e.getMessage())).asException();
         }
     }
 
@@ -95,7 +97,7 @@ public final class RecordRules {
     }
 
     private Optional<ApiError> outOfRange(long timestampMillis, long limit, String direction, Setting<?> setting) {
-        return Optional.of(new ApiError.InvalidRequest(
+        return Optional.of(new RequestError.InvalidRequest(
                 ProduceValidator.TIMESTAMP_FIELD,
                 timestampMillis + " is more than " + limit + " ms " + direction + " the cluster's time, " + nowMillis
                         + "; check the producer's clock and that the unit is milliseconds, or raise the topic's "

@@ -6,6 +6,7 @@ import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.Bytes;
 import io.millrace.schema.WireFormat;
 import io.millrace.schema.format.Budget;
@@ -117,7 +118,7 @@ public final class SchemaRules {
 
     private Optional<ApiError> refuse(Rule rule, String problem) {
         refusals++;
-        return Optional.of(new ApiError.InvalidRequest(
+        return Optional.of(new RequestError.InvalidRequest(
                 "records." + rule.part(), problem + ", or change the topic's " + rule.part() + ".schema.validation"));
     }
 }

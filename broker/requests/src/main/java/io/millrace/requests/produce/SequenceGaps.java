@@ -2,6 +2,11 @@ package io.millrace.requests.produce;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.produce.ProducerBatches;
@@ -87,7 +92,7 @@ final class SequenceGaps {
                     onFailed(
                             key,
                             batch,
-                            new ApiError.OutcomeUnknown(
+                            new RequestError.OutcomeUnknown(
                                     key.topic(), OptionalInt.of(key.partition()), "an earlier batch was interrupted"));
                     return CompletableFuture.failedFuture(thrown);
                 })
@@ -116,7 +121,7 @@ final class SequenceGaps {
         Gap gap = gaps.get(key);
         if (gap != null && gap.precedes(batch)) {
             boolean outOfSequence =
-                    error instanceof ApiError.OutOfOrderSequence || error instanceof ApiError.UnknownProducer;
+                    error instanceof RecordError.OutOfOrderSequence || error instanceof RecordError.UnknownProducer;
             if (outOfSequence && gap.successors() < SUCCESSORS_MAX) {
                 gaps.put(key, new Gap(gap.failed(), gap.error(), gap.successors() + 1));
                 return isTemporary(gap.error()) ? gap.error() : error;
@@ -136,18 +141,18 @@ final class SequenceGaps {
     }
 
     private static boolean isTemporary(ApiError error) {
-        return error instanceof ApiError.NoLeader
-                || error instanceof ApiError.OutcomeUnknown
-                || error instanceof ApiError.Overloaded
-                || error instanceof ApiError.CoordinatorUnavailable
-                || error instanceof ApiError.ConcurrentTransactions
-                || error instanceof ApiError.QuotaExceeded
-                || error instanceof ApiError.RequestTimedOut
-                || error instanceof ApiError.NotEnoughReplicas
-                || error instanceof ApiError.DiskFull
-                || error instanceof ApiError.ReplicaFailed
-                || error instanceof ApiError.UnknownTopic
-                || error instanceof ApiError.UnknownPartition;
+        return error instanceof PartitionError.NoLeader
+                || error instanceof RequestError.OutcomeUnknown
+                || error instanceof RequestError.Overloaded
+                || error instanceof RequestError.CoordinatorUnavailable
+                || error instanceof TransactionError.ConcurrentTransactions
+                || error instanceof RequestError.QuotaExceeded
+                || error instanceof RequestError.RequestTimedOut
+                || error instanceof PartitionError.NotEnoughReplicas
+                || error instanceof PartitionError.DiskFull
+                || error instanceof PartitionError.ReplicaFailed
+                || error instanceof TopicError.UnknownTopic
+                || error instanceof TopicError.UnknownPartition;
     }
 
     /** Returns null unless the bytes start with a plausible idempotent batch. The validator reports any corruption. */

@@ -1,7 +1,7 @@
 package io.millrace.requests.produce;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RecordError;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
@@ -68,8 +68,8 @@ final class ThrottledWrite {
         return response.whenComplete((written, thrown) -> {
             if (thrown != null
                     && ApiException.unwrap(thrown) instanceof ApiException failure
-                    && (failure.error() instanceof ApiError.OutOfOrderSequence
-                            || failure.error() instanceof ApiError.UnknownProducer)) {
+                    && (failure.error() instanceof RecordError.OutOfOrderSequence
+                            || failure.error() instanceof RecordError.UnknownProducer)) {
                 throttle.refund(bytes);
             }
         });

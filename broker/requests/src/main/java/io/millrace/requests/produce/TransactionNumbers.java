@@ -1,8 +1,10 @@
 package io.millrace.requests.produce;
 
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -104,8 +106,8 @@ final class TransactionNumbers {
 
     private static boolean isStaleNumber(Throwable thrown) {
         return ApiException.unwrap(thrown) instanceof ApiException failure
-                && (failure.error() instanceof ApiError.InvalidTransactionState
-                        || failure.error() instanceof ApiError.ProducerFenced);
+                && (failure.error() instanceof TransactionError.InvalidTransactionState
+                        || failure.error() instanceof RecordError.ProducerFenced);
     }
 
     /**
@@ -118,7 +120,7 @@ final class TransactionNumbers {
                 .thenCompose(current -> CompletableFuture.failedFuture(
                         current == rejected
                                 ? rejection
-                                : new ApiError.ConcurrentTransactions(
+                                : new TransactionError.ConcurrentTransactions(
                                                 key.transaction().transactionalId())
                                         .asException()));
     }
@@ -129,8 +131,8 @@ final class TransactionNumbers {
                 .thenCompose(Supplier::get)
                 .exceptionallyCompose(thrown -> CompletableFuture.failedFuture(
                         ApiException.unwrap(thrown) instanceof ApiException failure
-                                        && failure.error() instanceof ApiError.OutcomeUnknown unknown
-                                ? new ApiError.CoordinatorUnavailable(unknown.problem()).asException()
+                                        && failure.error() instanceof RequestError.OutcomeUnknown unknown
+                                ? new RequestError.CoordinatorUnavailable(unknown.problem()).asException()
                                 : thrown));
     }
 

@@ -1,6 +1,7 @@
 package io.millrace.requests.produce;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.protocol.v1.ProduceResult;
 import java.util.ArrayList;
@@ -64,7 +65,7 @@ final class ValidationResults {
             }
         }
         if (!invalid.isEmpty()) {
-            throw new ApiError.MessagesRejected(invalid).asException();
+            throw new RecordError.MessagesRejected(invalid).asException();
         }
     }
 

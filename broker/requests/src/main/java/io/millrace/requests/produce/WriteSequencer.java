@@ -1,8 +1,8 @@
 package io.millrace.requests.produce;
 
 import io.millrace.common.dispatch.Tenant;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -65,7 +65,7 @@ final class WriteSequencer {
                     tails.remove(topic, turn);
                     if (thrown != null
                             && ApiException.unwrap(thrown) instanceof ApiException known
-                            && known.error() instanceof ApiError.CoordinatorUnavailable) {
+                            && known.error() instanceof RequestError.CoordinatorUnavailable) {
                         turn.completeExceptionally(known);
                     } else {
                         turn.complete(null);

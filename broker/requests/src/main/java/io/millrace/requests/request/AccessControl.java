@@ -3,6 +3,7 @@ package io.millrace.requests.request;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.RunAs;
 import io.millrace.node.security.audit.AuditLog;
@@ -105,7 +106,7 @@ public final class AccessControl {
                 .deniedSource()
                 .orElse(resource);
         audit.denied(caller.principal(), address(caller), operation, denied);
-        return new ApiError.NotAuthorized(operation.name(), denied.type().name(), denied.name());
+        return new SecurityError.NotAuthorized(operation.name(), denied.type().name(), denied.name());
     }
 
     /**

@@ -1,6 +1,7 @@
 package io.millrace.requests.request;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
 import io.millrace.requests.health.Readiness;
 import java.util.List;
 import java.util.Optional;
@@ -20,9 +21,9 @@ public final class ClusterIdCheck {
      */
     public static Optional<ApiError> rejection(String expected, Optional<String> own) {
         if (own.isEmpty()) {
-            return Optional.of(new ApiError.BrokerNotReady(List.of(Readiness.Condition.JOINED.missing())));
+            return Optional.of(new ClusterError.BrokerNotReady(List.of(Readiness.Condition.JOINED.missing())));
         }
         String shortened = expected.substring(0, Math.min(expected.length(), ID_LENGTH_MAX));
-        return own.filter(id -> !id.equals(expected)).map(id -> new ApiError.InconsistentClusterId(shortened, id));
+        return own.filter(id -> !id.equals(expected)).map(id -> new ClusterError.InconsistentClusterId(shortened, id));
     }
 }

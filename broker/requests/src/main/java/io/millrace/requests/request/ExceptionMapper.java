@@ -3,6 +3,7 @@ package io.millrace.requests.request;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -61,7 +62,7 @@ public final class ExceptionMapper {
         if (cause instanceof InvalidProtocolBufferException malformed) {
             return malformed(malformed);
         }
-        return new ApiError.InternalServerError(incidentOf(cause));
+        return new RequestError.InternalServerError(incidentOf(cause));
     }
 
     /**
@@ -84,6 +85,6 @@ public final class ExceptionMapper {
 
     /** Returns the {@code INVALID_REQUEST} error for a request that cannot be parsed. */
     public static ApiError malformed(IOException thrown) {
-        return new ApiError.InvalidRequest("message", "is not a valid protobuf message: " + thrown.getMessage());
+        return new RequestError.InvalidRequest("message", "is not a valid protobuf message: " + thrown.getMessage());
     }
 }

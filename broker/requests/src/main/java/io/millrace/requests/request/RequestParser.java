@@ -8,8 +8,8 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import com.google.protobuf.WireFormat;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.Record;
@@ -138,6 +138,6 @@ public final class RequestParser {
     }
 
     private static ApiException invalid(String field, String problem) {
-        return new ApiError.InvalidRequest(field, problem).asException();
+        return new RequestError.InvalidRequest(field, problem).asException();
     }
 }

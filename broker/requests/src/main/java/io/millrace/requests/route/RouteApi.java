@@ -12,6 +12,9 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.DeliveryError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
@@ -122,7 +125,7 @@ public final class RouteApi {
         int lengthMax = TopicName.LENGTH_MAX - TopicName.DEAD_LETTER_SUFFIX.length();
         if (request.getSourceTopic().length() > lengthMax) {
             String problem = "must have at most " + lengthMax + " characters, so that it can have a dead-letter topic";
-            throw new ApiError.InvalidRequest("source_topic", problem).asException();
+            throw new RequestError.InvalidRequest("source_topic", problem).asException();
         }
         Definition.Builder requested = Definition.newBuilder()
                 .setSource(request.getSourceTopic())
@@ -138,7 +141,7 @@ public final class RouteApi {
     private CompletionStage<Definition> define(String name, Definition.Builder route, RunAs runAs) {
         Optional<String> problem = TopicName.validationError(name);
         if (problem.isPresent()) {
-            throw new ApiError.InvalidRequest("name", problem.get()).asException();
+            throw new RequestError.InvalidRequest("name", problem.get()).asException();
         }
         route.setId(UUID.randomUUID().toString())
                 .setSourceId(userTopic("source_topic", route.getSource()).id())
@@ -151,7 +154,7 @@ public final class RouteApi {
         if (saved.getOwner().isEmpty()) {
             return RunAs.NONE;
         } else if (!saved.getOwner().startsWith(Principal.USER + ":")) {
-            throw new ApiError.InvalidRequest("owner", "must have the form User:NAME").asException();
+            throw new RequestError.InvalidRequest("owner", "must have the form User:NAME").asException();
         }
         Principal owner = Principal.user(saved.getOwner().substring(Principal.USER.length() + 1));
         return new RunAs(
@@ -167,7 +170,7 @@ public final class RouteApi {
 
     private TopicMetadata userTopic(String field, String name) {
         if (TopicName.isInternal(name)) {
-            throw new ApiError.InvalidRequest(field, "a route cannot use an internal topic").asException();
+            throw new RequestError.InvalidRequest(field, "a route cannot use an internal topic").asException();
         }
         return topics.topic(name);
     }
@@ -237,7 +240,7 @@ public final class RouteApi {
         return coordinator.describe(name, deadline).thenApply(found -> {
             if (found.isEmpty()) {
                 throw access.allows(caller, Operation.DESCRIBE, Resource.CLUSTER)
-                        ? new ApiError.UnknownRoute(ClientText.escape(name, TopicName.LENGTH_MAX)).asException()
+                        ? new DeliveryError.UnknownRoute(ClientText.escape(name, TopicName.LENGTH_MAX)).asException()
                         : denial(onSource);
             }
             if (!owns(caller, found.get().getDefinition())) {
@@ -257,7 +260,7 @@ public final class RouteApi {
 
     /** Reveals neither the route's topics nor whether it exists. */
     private static ApiException denial(Operation operation) {
-        return new ApiError.NotAuthorized(operation.name(), "TOPIC", "").asException();
+        return new SecurityError.NotAuthorized(operation.name(), "TOPIC", "").asException();
     }
 
     private long deadline(RequestContext caller) {

@@ -10,6 +10,7 @@ import io.millrace.coordinator.format.SchedulerCommand.NewMessage;
 import io.millrace.coordinator.scheduler.SchedulerClient.Submission;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;
@@ -76,7 +77,7 @@ public final class ScheduleValidator {
                         StoredRecord record = messages.get(i).record();
                         Optional<ApiError> problem = rules.check(record.key(), record.value());
                         if (problem.isPresent()) {
-                            throw new ApiError.InvalidRecord(i, problem.get()).asException();
+                            throw new RecordError.InvalidRecord(i, problem.get()).asException();
                         }
                     }
                     return messages;
@@ -100,7 +101,7 @@ public final class ScheduleValidator {
                 .mapToLong(message -> message.getRecord().getSerializedSize())
                 .sum();
         if (totalBytes > requestBytesMax) {
-            throw new ApiError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
+            throw new RecordError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
         }
         int keylessPartition = ThreadLocalRandom.current().nextInt(topic.partitionCount());
         List<Submission> valid = new ArrayList<>();
@@ -120,7 +121,7 @@ public final class ScheduleValidator {
                     "is required, because the topic's cleanup.policy includes compact");
             long sizeBytes = RecordBatchBuilder.sizeOfBatchOf(key, record.value(), record.headers());
             if (sizeBytes > bytesMax) {
-                throw new ApiError.MessageTooLarge("record " + valid.size(), sizeBytes, bytesMax).asException();
+                throw new RecordError.MessageTooLarge("record " + valid.size(), sizeBytes, bytesMax).asException();
             }
             int partition = key == null ? keylessPartition : KeyPartitioner.forKey(key, topic.partitionCount());
             if (message.hasPartition()) {

@@ -14,7 +14,7 @@ import io.millrace.coordinator.scheduler.SchedulerClient;
 import io.millrace.coordinator.scheduler.SchedulerClient.Submission;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.DeliveryError;
 import io.millrace.node.security.quota.Quotas;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.StoredRecord;
@@ -330,7 +330,7 @@ public final class SchedulerApi {
         action.accept(command, id);
         return schedulers.find(topic, command, timeouts.timeoutMillis(caller)).thenApply(found -> {
             if (found.getEntriesList().isEmpty()) {
-                throw new ApiError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString()).asException();
+                throw new DeliveryError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString()).asException();
             }
             return found.getEntries(0);
         });

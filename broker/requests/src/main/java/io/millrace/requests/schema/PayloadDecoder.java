@@ -1,7 +1,7 @@
 package io.millrace.requests.schema;
 
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.Bytes;
 import io.millrace.schema.format.Budget;
 import io.millrace.schema.format.ParsedSchema;
@@ -34,7 +34,7 @@ public final class PayloadDecoder {
         if (payloads == null
                 || payloads.size() > PAYLOADS_MAX
                 || payloads.stream().anyMatch(Objects::isNull)) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "payloads", "must be a list of at most " + PAYLOADS_MAX + " base64 strings")
                     .asException();
         }

@@ -8,6 +8,7 @@ import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -66,7 +67,7 @@ public final class SchemaApi {
 
     private static final int TASK_BYTES = 1 << 10;
     private static final ApiError BUSY =
-            new ApiError.Overloaded("too many schemas are being checked", BACKLOG_BYTES_MAX);
+            new RequestError.Overloaded("too many schemas are being checked", BACKLOG_BYTES_MAX);
 
     private final AccessControl access;
     private final SchemaCoordinatorClient coordinator;
@@ -96,7 +97,7 @@ public final class SchemaApi {
     public CompletionStage<SubjectVersion> registerSchema(RegisterSchemaRequest request, RequestContext caller) {
         Resource subject = require(caller, Operation.WRITE, request.getSubject());
         if (request.getId() < 0 || request.getVersion() < 0) {
-            throw new ApiError.InvalidRequest(request.getId() < 0 ? "id" : "version", "must not be negative")
+            throw new RequestError.InvalidRequest(request.getId() < 0 ? "id" : "version", "must not be negative")
                     .asException();
         } else if (request.getId() > 0) {
             access.require(caller, Operation.ALTER, Resource.CLUSTER); // all subjects share the ids
@@ -297,7 +298,7 @@ public final class SchemaApi {
                     () -> CompletableFuture.supplyAsync(
                             () -> {
                                 if (coordinator.nowMillis() >= deadlineMillis) {
-                                    throw new ApiError.RequestTimedOut().asException();
+                                    throw new RequestError.RequestTimedOut().asException();
                                 }
                                 return task.get();
                             },

@@ -1,7 +1,7 @@
 package io.millrace.requests.schema;
 
 import io.millrace.coordinator.format.SchemaCommand;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Principal;
@@ -100,7 +100,7 @@ final class SchemaRequests {
         if (token.matches()) {
             command.setAfterVersion((int) Long.parseLong(token.group(1))).setAfterSubject(token.group(2));
         } else if (!request.getPageToken().isEmpty()) {
-            throw new ApiError.InvalidRequest("page_token", "must be the token of an earlier response").asException();
+            throw new RequestError.InvalidRequest("page_token", "must be the token of an earlier response").asException();
         }
         return command;
     }

@@ -2,7 +2,7 @@ package io.millrace.requests.security;
 
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.ScramCredential;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -42,7 +42,7 @@ final class PasswordHasher {
             ScramCredential.requireValidPassword(password);
 
         } catch (IllegalArgumentException e) {
-            throw new ApiError.InvalidRequest("password", String.valueOf(e.getMessage())).asException();
+            throw new RequestError.InvalidRequest("password", String.valueOf(e.getMessage())).asException();
         }
         waiting.acquire(owner, 1);
         return CompletableFuture.supplyAsync(

@@ -8,7 +8,8 @@ import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.SecuritySettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.AclDecision;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.AclConversions;
@@ -347,7 +348,7 @@ public final class SecurityApi {
             CertificateId certificate = SecurityConversions.certificate(named);
             Optional<Integer> broker = liveBrokerUsing.apply(certificate);
             if (broker.isPresent() && !request.getForce()) {
-                throw new ApiError.InvalidRequest(
+                throw new RequestError.InvalidRequest(
                                 "certificate",
                                 "is in use by broker " + broker.get()
                                         + ", which would be disconnected; give it a new certificate, and then force the revocation")
@@ -431,7 +432,7 @@ public final class SecurityApi {
     private List<Acl> supported(List<Acl> rules) {
         if (featureLevel.getAsInt() < FeatureRange.SCHEMAS
                 && rules.stream().anyMatch(rule -> rule.resourceType() == Resource.Type.SUBJECT)) {
-            throw new ApiError.InvalidRequest("acls", SchemaCoordinatorClient.UPGRADE_NEEDED).asException();
+            throw new RequestError.InvalidRequest("acls", SchemaCoordinatorClient.UPGRADE_NEEDED).asException();
         }
         return rules;
     }
@@ -456,7 +457,7 @@ public final class SecurityApi {
 
     private void requireEnabled() {
         if (!settings.enabled()) {
-            throw new ApiError.SecurityDisabled().asException();
+            throw new SecurityError.SecurityDisabled().asException();
         }
     }
 

@@ -1,7 +1,7 @@
 package io.millrace.requests.security;
 
 import io.millrace.controller.metadata.User;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.CertificateId;
@@ -37,7 +37,7 @@ final class SecurityConversions {
     static String userName(String name) {
         Optional<String> problem = User.validateName(name);
         if (problem.isPresent()) {
-            throw new ApiError.InvalidRequest("name", problem.get()).asException();
+            throw new RequestError.InvalidRequest("name", problem.get()).asException();
         }
         return name;
     }
@@ -48,7 +48,7 @@ final class SecurityConversions {
 
     static List<Acl> acls(List<AclBinding> bindings) {
         if (bindings.isEmpty() || bindings.size() > SecurityApi.ACLS_PER_REQUEST_MAX) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "acls",
                             "has " + bindings.size() + " rules; a request must have 1 to "
                                     + SecurityApi.ACLS_PER_REQUEST_MAX)
@@ -86,7 +86,7 @@ final class SecurityConversions {
 
     static Operation operation(CheckAclRequest request) {
         if (request.getOperation() == AclBinding.Operation.ALL) {
-            throw new ApiError.InvalidRequest("operation", "must be a single operation, not ALL").asException();
+            throw new RequestError.InvalidRequest("operation", "must be a single operation, not ALL").asException();
         }
         return parse("operation", () -> AclConversions.fromProto(request.getOperation()));
     }
@@ -95,7 +95,7 @@ final class SecurityConversions {
         Resource.Type type = resourceType(request.getResourceType());
         String name = request.getResourceName();
         if (name.isEmpty() != (type == Resource.Type.CLUSTER)) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "resource_name", "must be empty for the cluster, and only for the cluster")
                     .asException();
         }
@@ -118,7 +118,7 @@ final class SecurityConversions {
                                 : OptionalLong.empty(),
                         request.hasConnections() ? OptionalInt.of(request.getConnections()) : OptionalInt.empty()));
         if (limits.equals(Quota.NONE)) {
-            throw new ApiError.InvalidRequest("quota", "sets no limit; use 0 to remove a limit").asException();
+            throw new RequestError.InvalidRequest("quota", "sets no limit; use 0 to remove a limit").asException();
         }
         return limits;
     }
@@ -148,7 +148,7 @@ final class SecurityConversions {
         try {
             return parser.get();
         } catch (IllegalArgumentException e) {
-            throw new ApiError.InvalidRequest(field, String.valueOf(e.getMessage())).asException();
+            throw new RequestError.InvalidRequest(field, String.valueOf(e.getMessage())).asException();
         }
     }
 
@@ -159,10 +159,10 @@ final class SecurityConversions {
                     .map(ScramCredential::decode)
                     .forEach(credential -> credentials.put(credential.mechanism(), credential));
         } catch (IllegalArgumentException e) {
-            throw new ApiError.InvalidRequest("credentials", String.valueOf(e.getMessage())).asException();
+            throw new RequestError.InvalidRequest("credentials", String.valueOf(e.getMessage())).asException();
         }
         if (credentials.isEmpty()) {
-            throw new ApiError.InvalidRequest("credentials", "must not be empty").asException();
+            throw new RequestError.InvalidRequest("credentials", "must not be empty").asException();
         }
         return new User(userName(backup.getName()), backup.getSuperUser(), credentials);
     }

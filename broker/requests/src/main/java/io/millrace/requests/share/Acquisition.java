@@ -10,8 +10,8 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.MessageReader;
 import io.millrace.coordinator.share.state.Lease;
 import io.millrace.coordinator.transfer.InternalProducer;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.quota.Throttle;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatch;
@@ -138,7 +138,7 @@ final class Acquisition {
                 .whenComplete((deliveries, thrown) -> {
                     if (thrown != null) {
                         boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known
-                                && known.error() instanceof ApiError.RequestTimedOut;
+                                && known.error() instanceof RequestError.RequestTimedOut;
                         endLeases(backend, member, caller, leases, unreadable ? Action.UNREADABLE : Action.RETURN);
                     }
                 });
@@ -147,7 +147,7 @@ final class Acquisition {
     /** Checks the caller's rights again, and charges the records to its memory and quota. */
     private void admit(List<MessageReader.Outcome> records) {
         if (records.stream().allMatch(MessageReader.Missing.UNREAD::equals)) {
-            throw new ApiError.RequestTimedOut().asException(); // no partition could be read, so the caller must pause
+            throw new RequestError.RequestTimedOut().asException(); // no partition could be read, so the caller must pause
         }
         // A right may have been revoked while the request waited.
         backend.access().require(caller, Operation.READ, Resource.group(member.group()));

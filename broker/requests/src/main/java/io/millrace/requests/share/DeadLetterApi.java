@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.ShareScanner;
 import io.millrace.coordinator.transfer.model.ReadResult;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.StoredRecord;
@@ -126,7 +126,7 @@ public final class DeadLetterApi {
         backend.fetchQuota().require(caller.principal(), 0);
         return backend.reader().readAt(target.key(), List.of(offset), 1).thenApply(read -> {
             if (read.records().isEmpty()) {
-                throw new ApiError.OffsetOutOfRange(
+                throw new PartitionError.OffsetOutOfRange(
                                 target.topic(), target.partition(), offset, read.logStartOffset(), read.endOffset())
                         .asException();
             }

@@ -7,7 +7,7 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.state.ShareSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ShareGroupDescription;
@@ -84,7 +84,7 @@ public final class KafkaShareAdminApi {
                 .thenComposeAsync(
                         group -> {
                             if (group.getSettingsOnly()) {
-                                throw new ApiError.UnknownGroup(name).asException();
+                                throw new GroupError.UnknownGroup(name).asException();
                             }
                             Map<String, String> hosts = new HashMap<>();
                             for (ShareReply.MemberSummary summary : group.getMembersList()) {

@@ -12,6 +12,9 @@ import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.QueueSubscribed;
 import io.millrace.protocol.v1.QueueSubscription;
 import io.millrace.protocol.v1.ReceiveRequest;
@@ -82,8 +85,8 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
 
     /** Returns whether the stream retries after an error. A heartbeat creates an unknown group again. */
     private static boolean isTransient(ApiError error) {
-        return error instanceof ApiError.UnknownGroup
-                || error instanceof ApiError.OutcomeUnknown
+        return error instanceof GroupError.UnknownGroup
+                || error instanceof RequestError.OutcomeUnknown
                 || !error.describe().retryDelay().isZero();
     }
 
@@ -141,7 +144,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                 streams.add(
                         caller,
                         ended,
-                        () -> events.invoke(() -> abort(ApiError.BrokerNotReady.STOPPING.asException())));
+                        () -> events.invoke(() -> abort(ClusterError.BrokerNotReady.STOPPING.asException())));
             } catch (ApiException full) {
                 failStage(full);
                 return;
@@ -214,7 +217,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         }
 
         private ApiException invalidSubscription(String problem) {
-            return new ApiError.InvalidRequest("subscribe", problem).asException();
+            return new RequestError.InvalidRequest("subscribe", problem).asException();
         }
 
         /** Ends the stream without leaving the group, so that the client can settle its leases on a new stream. */

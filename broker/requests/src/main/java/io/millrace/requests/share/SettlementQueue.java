@@ -1,7 +1,7 @@
 package io.millrace.requests.share;
 
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.protocol.v1.SettlementFailure;
@@ -37,7 +37,7 @@ final class SettlementQueue {
                 .mapToLong(settlement -> Math.max(1, settlement.getOffsetsCount()))
                 .sum();
         if (offsets > OFFSETS_MAX) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "settlements",
                             "has " + offsets + " offsets, but the limit is " + OFFSETS_MAX + "; send smaller requests")
                     .asException();

@@ -18,6 +18,9 @@ import io.millrace.coordinator.share.state.Lease;
 import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
@@ -156,7 +159,7 @@ public final class ShareApi {
         return backend.coordinators(caller)
                 .settle(group, memberId, actions, kafka, backend.deadline(caller))
                 .handle((notLeased, thrown) -> {
-                    ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
+                    ApiError error = thrown == null ? new GroupError.LeaseExpired(group) : expected(thrown);
                     for (int i = 0; i < actions.size(); i++) {
                         List<Long> failed = thrown == null
                                 ? notLeased.get(i).getOffsetsList()
@@ -256,7 +259,7 @@ public final class ShareApi {
         TopicMetadata topic = backend.topics().topic(settlement.getTopic());
         // A recreated topic has the same offsets. A late settlement must not finish its messages.
         if (settlement.getTopicId() != 0 && settlement.getTopicId() != topic.id()) {
-            throw new ApiError.UnknownTopic(topic.name()).asException();
+            throw new TopicError.UnknownTopic(topic.name()).asException();
         }
         Action action =
                 switch (settlement.getAction()) {
@@ -265,7 +268,7 @@ public final class ShareApi {
                     case REJECT -> Action.REJECT;
                     case RENEW -> Action.RENEW;
                     case ACTION_UNSPECIFIED, UNRECOGNIZED ->
-                        throw new ApiError.InvalidRequest("action", "must be ACKNOWLEDGE, RELEASE, REJECT or RENEW")
+                        throw new RequestError.InvalidRequest("action", "must be ACKNOWLEDGE, RELEASE, REJECT or RENEW")
                                 .asException();
                 };
         LeaseAction.Builder converted = LeaseAction.newBuilder()

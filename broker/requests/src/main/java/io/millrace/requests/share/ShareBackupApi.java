@@ -16,7 +16,7 @@ import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.state.ShareBackups;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;
@@ -131,7 +131,7 @@ public final class ShareBackupApi {
         return backend.topics()
                 .topicWithId(topicId)
                 .orElseThrow(
-                        () -> new ApiError.CoordinatorUnavailable("a topic of the group is being created or deleted")
+                        () -> new RequestError.CoordinatorUnavailable("a topic of the group is being created or deleted")
                                 .asException())
                 .name();
     }

@@ -11,7 +11,8 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient.Reset;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.state.ShareLimits;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -79,7 +80,7 @@ public final class ShareOffsetsApi {
             ResetOffsetsRequest request, ShareReply.Described group, RequestContext caller) {
         // This also covers a dry run. The coordinator checks again, because a member can join meanwhile.
         if (group.getMembersCount() > 0) {
-            throw new ApiError.GroupNotEmpty(request.getGroup(), group.getMembersCount()).asException();
+            throw new GroupError.GroupNotEmpty(request.getGroup(), group.getMembersCount()).asException();
         }
         Map<PartitionKey, Long> before = new TreeMap<>();
         for (ShareReply.PartitionProgress it : group.getPartitionsList()) {
@@ -161,7 +162,7 @@ public final class ShareOffsetsApi {
     private ShareCommand.StartOffsets.Builder withoutOffsets(long topicId) {
         TopicMetadata topic = backend.topics()
                 .topicWithId(topicId)
-                .orElseThrow(() -> new ApiError.UnknownTopic("id " + topicId).asException());
+                .orElseThrow(() -> new TopicError.UnknownTopic("id " + topicId).asException());
         ShareApi.checkConsumable(List.of(topic.name()));
         return ShareCommand.StartOffsets.newBuilder().setTopic(ShareConversions.toSubscribed(topic));
     }

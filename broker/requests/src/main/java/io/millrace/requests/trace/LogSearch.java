@@ -1,6 +1,6 @@
 package io.millrace.requests.trace;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
@@ -92,7 +92,7 @@ final class LogSearch<T> {
 
     private void examine(List<RecordBatch> batches) {
         if (batches.isEmpty()) { // only a deposed leader lacks an offset below the high watermark
-            throw new ApiError.NoLeader(target.topic(), target.partition(), OptionalInt.empty(), Optional.empty())
+            throw new PartitionError.NoLeader(target.topic(), target.partition(), OptionalInt.empty(), Optional.empty())
                     .asException();
         }
         for (RecordBatch batch : batches) {

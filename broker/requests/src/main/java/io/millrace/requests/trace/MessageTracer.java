@@ -2,7 +2,7 @@ package io.millrace.requests.trace;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionStatus;
@@ -134,7 +134,7 @@ final class MessageTracer {
                     if (!read.records().isEmpty()) {
                         return TransactionOutcome.COMMITTED;
                     } else if (offset < read.logStartOffset() || offset >= read.endOffset()) {
-                        throw new ApiError.OffsetOutOfRange(
+                        throw new PartitionError.OffsetOutOfRange(
                                         target.topic(),
                                         target.partition(),
                                         offset,

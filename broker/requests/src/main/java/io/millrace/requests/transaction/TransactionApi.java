@@ -10,6 +10,8 @@ import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -210,11 +212,11 @@ public final class TransactionApi {
         return access.asSuperUser(context, "pause-commits", Map.of("durationMillis", millis), () -> {
             if (millis > PAUSE_MILLIS_MAX) {
                 String problem = "is " + millis + ", but must be at most " + PAUSE_MILLIS_MAX;
-                throw new ApiError.InvalidRequest("duration_millis", problem).asException();
+                throw new RequestError.InvalidRequest("duration_millis", problem).asException();
             } else if (topics.metadata().featureLevel() < FeatureRange.COMMIT_PAUSE) {
                 String problem = "a pause needs feature level " + FeatureRange.COMMIT_PAUSE
                         + ". Upgrade all brokers, and then run 'millrace cluster features upgrade'";
-                throw new ApiError.InvalidRequest("duration_millis", problem).asException();
+                throw new RequestError.InvalidRequest("duration_millis", problem).asException();
             }
             return coordinators
                     .pauseCommits((int) millis, deadline(context))
@@ -238,7 +240,7 @@ public final class TransactionApi {
             String id, int timeoutMillis, Optional<TransactionalProducer> previous, RequestContext context) {
         require(context, Operation.WRITE, id);
         if (previous.isPresent() && !previous.get().transactionalId().equals(id)) {
-            throw new ApiError.InvalidRequest("previous", "belongs to another transactional id").asException();
+            throw new RequestError.InvalidRequest("previous", "belongs to another transactional id").asException();
         }
         // The coordinator stores this identity for a new id.
         previous.ifPresent(it -> TransactionalProducer.checkIdentity(it.producerId(), it.epoch()));
@@ -272,7 +274,7 @@ public final class TransactionApi {
             if (denied.containsKey(topic)) {
                 errors.put(partition, denied.get(topic));
             } else if (TopicName.isInternal(topic)) {
-                errors.put(partition, new ApiError.InvalidTopicName(topic, "clients cannot write to internal topics"));
+                errors.put(partition, new TopicError.InvalidTopicName(topic, "clients cannot write to internal topics"));
             } else {
                 try {
                     keys.add(target(topic, partition.partition()).key());
@@ -342,7 +344,7 @@ public final class TransactionApi {
                         partition)
                 .flatMap(leader -> topics.metadata().broker(leader.broker().getAsInt()))
                 .flatMap(broker -> CoordinatorAddress.of(broker, context))
-                .orElseThrow(() -> new ApiError.CoordinatorUnavailable(
+                .orElseThrow(() -> new RequestError.CoordinatorUnavailable(
                                 "the transaction coordinator is being elected, is loading or lacks this listener")
                         .asException()));
     }

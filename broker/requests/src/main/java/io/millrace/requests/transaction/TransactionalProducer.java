@@ -3,7 +3,7 @@ package io.millrace.requests.transaction;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.Transaction;
 
 /** A transactional id with the producer id and epoch that a request claims for it. */
@@ -24,7 +24,7 @@ public record TransactionalProducer(String transactionalId, long producerId, sho
 
     static void checkIdentity(long producerId, int epoch) {
         if (producerId < 0 || epoch < 0 || epoch > Short.MAX_VALUE) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "transaction",
                             "has the invalid producer id " + producerId + " or epoch " + epoch
                                     + "; pass on the transaction that the broker has returned")
@@ -42,7 +42,7 @@ public record TransactionalProducer(String transactionalId, long producerId, sho
                 || id.length() > ID_BYTES_MAX
                 || id.getBytes(UTF_8).length > ID_BYTES_MAX
                 || id.chars().anyMatch(Character::isISOControl)) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "transactional_id",
                             "must have 1 to " + ID_BYTES_MAX + " bytes in UTF-8, without control characters")
                     .asException();

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.audit.AuditLog;
 import io.millrace.protocol.security.Operation;
@@ -55,7 +58,7 @@ class TopicAutoCreatorTest {
         CompletableFuture<Boolean> first = create("orders");
         CompletableFuture<Boolean> second = create("orders");
         allowed = false;
-        assertFails("orders", ApiError.NotAuthorized.class);
+        assertFails("orders", SecurityError.NotAuthorized.class);
 
         first.cancel(false);
         assertThat(requests).hasSize(1);
@@ -66,7 +69,7 @@ class TopicAutoCreatorTest {
     @Test
     void topicThatAnotherBrokerCreatedCountsAsCreated() {
         CompletableFuture<Boolean> attempt = create("orders");
-        requests.get(0).completeExceptionally(new ApiError.TopicAlreadyExists("orders").asException());
+        requests.get(0).completeExceptionally(new TopicError.TopicAlreadyExists("orders").asException());
         assertThat(attempt).isCompletedWithValue(true);
     }
 
@@ -76,9 +79,9 @@ class TopicAutoCreatorTest {
         for (int i = 1; i < TopicAutoCreator.IN_PROGRESS_MAX; i++) {
             assertThat(create("topic-" + i)).isNotDone();
         }
-        assertFails("one-more", ApiError.Overloaded.class);
+        assertFails("one-more", RequestError.Overloaded.class);
 
-        requests.get(0).completeExceptionally(new ApiError.RequestTimedOut().asException());
+        requests.get(0).completeExceptionally(new RequestError.RequestTimedOut().asException());
         assertThat(first).isCompletedExceptionally();
         assertThat(create("topic-0")).isNotDone();
     }

@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Message;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.CommitResult;
@@ -41,8 +45,8 @@ class ConsumeSessionTest {
     private static final int PROCESSING_MILLIS = 20_000;
     private static final int SESSION_MILLIS = 30_000;
     private static final long RETRY = Backoff.ELECTION.delayMillis();
-    private static final ApiError UNAVAILABLE = new ApiError.CoordinatorUnavailable("failover");
-    private static final ApiError NO_LEADER = new ApiError.NoLeader("t", 0, OptionalInt.empty(), Optional.empty());
+    private static final ApiError UNAVAILABLE = new RequestError.CoordinatorUnavailable("failover");
+    private static final ApiError NO_LEADER = new PartitionError.NoLeader("t", 0, OptionalInt.empty(), Optional.empty());
 
     /** A request that the test has yet to respond to. */
     private final class Call<Q extends Message, R> {
@@ -238,7 +242,7 @@ class ConsumeSessionTest {
         session.advance();
         heartbeats.removeLast().respond(assignment(1, 0));
         assertThat(offsetFetches.element().request.getRequireStable()).isTrue();
-        offsetFetches.remove().fail(new ApiError.UnstableOffsets("g"));
+        offsetFetches.remove().fail(new GroupError.UnstableOffsets("g"));
         assertThat(fetches).isEmpty();
 
         now += RETRY;
@@ -367,7 +371,7 @@ class ConsumeSessionTest {
         assertThat(reportedAsOwned()).containsExactly(1);
         assertThat(read()).containsExactly("0: committed 110", "assigned [1] revoking []");
 
-        heartbeats.removeFirst().fail(new ApiError.UnknownMember("g", "superseded"));
+        heartbeats.removeFirst().fail(new GroupError.UnknownMember("g", "superseded"));
         assertThat(leaves).isEmpty();
     }
 
@@ -395,7 +399,7 @@ class ConsumeSessionTest {
         supply(5);
         read();
         commit(0, 105);
-        heartbeats.remove().fail(new ApiError.FencedMemberEpoch("g", "member-1", 1, 2));
+        heartbeats.remove().fail(new GroupError.FencedMemberEpoch("g", "member-1", 1, 2));
         assertThat(read()).containsExactly("0: PARTITION_NOT_OWNED", "assigned [] revoking []");
         elapse(RETRY);
         leaves.remove().respond(LeaveGroupResponse.getDefaultInstance());
@@ -404,7 +408,7 @@ class ConsumeSessionTest {
         assertThat(heartbeats.getLast().request.getMemberEpoch()).isZero();
         join(0);
         supply(5); // the fetch of the first membership, at offset 105
-        commits.remove().fail(new ApiError.UnknownMember("g", "member-1"));
+        commits.remove().fail(new GroupError.UnknownMember("g", "member-1"));
         elapse(RETRY);
         supply(5);
         assertThat(read()).containsExactly("0: 100 to 105");
@@ -433,7 +437,7 @@ class ConsumeSessionTest {
     void readsAreRetriedAfterLeaderChangesAndStaleMetadata() {
         session.advance();
         heartbeats.remove().respond(assignment(1, 0));
-        offsetFetches.remove().fail(new ApiError.UnknownTopic("t"));
+        offsetFetches.remove().fail(new TopicError.UnknownTopic("t"));
         elapse(RETRY);
         offsetFetches.remove().respond(committedAt(100, 0));
         fetches.remove().fail(NO_LEADER);
@@ -449,7 +453,7 @@ class ConsumeSessionTest {
     @Test
     void nonRetriableFetchErrorEndsTheSession() {
         join(0);
-        ApiError error = new ApiError.InternalServerError("incident");
+        ApiError error = new RequestError.InternalServerError("incident");
         fetches.remove().fail(error);
 
         assertThat(session.failure()).isEqualTo(error);
@@ -462,7 +466,7 @@ class ConsumeSessionTest {
         join(0);
         supply(2);
         read();
-        fetches.remove().fail(new ApiError.OffsetOutOfRange("t", 0, 102, 500, 900));
+        fetches.remove().fail(new PartitionError.OffsetOutOfRange("t", 0, 102, 500, 900));
         elapse(RETRY);
         assertThat(ranges).isEmpty();
 
@@ -475,7 +479,7 @@ class ConsumeSessionTest {
     @Test
     void committedOffsetBeyondTheLogIsRewound() {
         join(0);
-        fetches.remove().fail(new ApiError.OffsetOutOfRange("t", 0, 100, 0, 50));
+        fetches.remove().fail(new PartitionError.OffsetOutOfRange("t", 0, 100, 0, 50));
         elapse(RETRY);
         supplyRange(0, 50);
         assertThat(commits.getLast().request.getAllowRewind()).isTrue();
@@ -490,7 +494,7 @@ class ConsumeSessionTest {
     @Test
     void outOfRangeFromADeposedLeaderDoesNotMoveThePosition() {
         join(0);
-        fetches.remove().fail(new ApiError.OffsetOutOfRange("t", 0, 100, 0, 50));
+        fetches.remove().fail(new PartitionError.OffsetOutOfRange("t", 0, 100, 0, 50));
         elapse(RETRY);
         supplyRange(0, 120);
 
@@ -513,7 +517,7 @@ class ConsumeSessionTest {
         assertThat(session.failure()).isNull();
 
         elapse(1);
-        assertThat(session.failure()).isEqualTo(new ApiError.ConsumerStalled(PROCESSING_MILLIS));
+        assertThat(session.failure()).isEqualTo(new RequestError.ConsumerStalled(PROCESSING_MILLIS));
         assertThat(leaves).hasSize(1);
         assertThat(unreleasedFetches).isZero();
     }
@@ -525,7 +529,7 @@ class ConsumeSessionTest {
         assertThat(session.poll()).isNotNull();
         elapse(PROCESSING_MILLIS);
 
-        assertThat(session.failure()).isEqualTo(new ApiError.ConsumerStalled(PROCESSING_MILLIS));
+        assertThat(session.failure()).isEqualTo(new RequestError.ConsumerStalled(PROCESSING_MILLIS));
     }
 
     @Test

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.RequestContext;
 import java.util.concurrent.CompletableFuture;
@@ -22,7 +22,7 @@ class OpenStreamsTest {
 
         assertThatThrownBy(() -> streams.add(caller, new CompletableFuture<>(), () -> {}))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isInstanceOf(ApiError.Overloaded.class));
+                        .isInstanceOf(RequestError.Overloaded.class));
         left.complete(null);
         assertThatCode(() -> streams.add(caller, new CompletableFuture<>(), () -> {}))
                 .doesNotThrowAnyException();

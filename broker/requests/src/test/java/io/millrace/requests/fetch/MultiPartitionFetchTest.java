@@ -2,8 +2,9 @@ package io.millrace.requests.fetch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.raft.log.LogSlice;
@@ -22,7 +23,7 @@ class MultiPartitionFetchTest {
         }
 
         void failed() {
-            response.completeExceptionally(new ApiError.RequestTimedOut().asException());
+            response.completeExceptionally(new RequestError.RequestTimedOut().asException());
         }
     }
 
@@ -119,7 +120,7 @@ class MultiPartitionFetchTest {
         assertThat(outcomes).isNotDone();
         sent(1, false).found(3);
         assertThat(sizes(outcomes)).containsExactly(-1, 3);
-        assertThat(outcomes.join().get(0).error()).isEqualTo(new ApiError.RequestTimedOut());
+        assertThat(outcomes.join().get(0).error()).isEqualTo(new RequestError.RequestTimedOut());
     }
 
     @Test
@@ -131,7 +132,7 @@ class MultiPartitionFetchTest {
         assertThat(outcomes).isNotDone();
         fetch.skipSlowPartitions();
         assertThat(sizes(outcomes)).containsExactly(-1, 9, 0);
-        assertThat(outcomes.join().get(0).error()).isInstanceOf(ApiError.NoLeader.class);
+        assertThat(outcomes.join().get(0).error()).isInstanceOf(PartitionError.NoLeader.class);
         assertThat(cancelled).containsExactly(0);
     }
 

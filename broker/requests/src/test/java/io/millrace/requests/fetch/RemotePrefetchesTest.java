@@ -3,8 +3,8 @@ package io.millrace.requests.fetch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.PartitionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,8 +44,8 @@ class RemotePrefetchesTest {
     @Test
     void failureFreesItsSlotAndOnlyDamageIsReportedAfterTheBackoff() {
         assertThat(readyOfTen()).isEmpty();
-        downloads.get(0).completeExceptionally(new ApiError.RemoteStorageUnavailable("t", 0, "").asException());
-        downloads.get(1).completeExceptionally(new ApiError.RemoteObjectDamaged("t", 1, "").asException());
+        downloads.get(0).completeExceptionally(new PartitionError.RemoteStorageUnavailable("t", 0, "").asException());
+        downloads.get(1).completeExceptionally(new PartitionError.RemoteObjectDamaged("t", 1, "").asException());
         assertThat(readyOfTen()).isEmpty();
         downloads.forEach(download -> download.complete(true));
         assertThat(readyOfTen()).containsExactly(2, 3, 4, 5);

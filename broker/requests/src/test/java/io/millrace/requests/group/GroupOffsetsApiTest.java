@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import org.junit.jupiter.api.Test;
 
@@ -19,6 +19,6 @@ class GroupOffsetsApiTest {
         assertThat(GroupOffsetsApi.requireKnownTopics(offsets, 20)).isEqualTo(offsets);
         assertThatThrownBy(() -> GroupOffsetsApi.requireKnownTopics(offsets, 19))
                 .isInstanceOfSatisfying(ApiException.class, e -> assertThat(e.error())
-                        .isInstanceOf(ApiError.CoordinatorUnavailable.class));
+                        .isInstanceOf(RequestError.CoordinatorUnavailable.class));
     }
 }

@@ -3,8 +3,8 @@ package io.millrace.requests.memory;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -44,7 +44,7 @@ class RequestMemoryPoolTest {
                                 memory.reserve(connection, bytes);
                                 memory.release(connection, bytes);
                             } catch (ApiException e) {
-                                assertThat(e.error()).isInstanceOf(ApiError.Overloaded.class);
+                                assertThat(e.error()).isInstanceOf(RequestError.Overloaded.class);
                             }
                         }
                     },
@@ -58,7 +58,7 @@ class RequestMemoryPoolTest {
 
     private static void assertOverloaded(ThrowingCallable call, long limit) {
         assertThatThrownBy(call).isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                .isInstanceOfSatisfying(ApiError.Overloaded.class, overloaded -> assertThat(overloaded.limitBytes())
+                .isInstanceOfSatisfying(RequestError.Overloaded.class, overloaded -> assertThat(overloaded.limitBytes())
                         .isEqualTo(limit)));
     }
 }

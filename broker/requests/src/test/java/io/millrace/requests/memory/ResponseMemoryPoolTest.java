@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.authentication.ManualAuthenticator;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.RequestContext;
@@ -30,7 +30,7 @@ class ResponseMemoryPoolTest {
             try {
                 reserved += account.newReservation().reserve(MIB);
             } catch (ApiException e) {
-                assertThat(e.error()).isInstanceOf(ApiError.Overloaded.class);
+                assertThat(e.error()).isInstanceOf(RequestError.Overloaded.class);
                 return reserved;
             }
         }

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.requests.request.NamedPartition;
@@ -15,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class SequenceGapsTest {
-    private static final ApiError OVERLOADED = new ApiError.Overloaded("the queue", 1);
-    private static final ApiError OUT_OF_ORDER = new ApiError.OutOfOrderSequence("orders", 0, 7, 1, 0);
+    private static final ApiError OVERLOADED = new RequestError.Overloaded("the queue", 1);
+    private static final ApiError OUT_OF_ORDER = new RecordError.OutOfOrderSequence("orders", 0, 7, 1, 0);
 
     private final SequenceGaps gaps = new SequenceGaps();
     private final List<SequencePolicy> policies = new ArrayList<>();
@@ -70,15 +72,15 @@ class SequenceGapsTest {
 
     @Test
     void permanentFailureIsNotRepeated() {
-        reported(0, 0, 5, new ApiError.MessageTooLarge("record 0", 2, 1));
+        reported(0, 0, 5, new RecordError.MessageTooLarge("record 0", 2, 1));
         assertThat(reported(0, 0, 6, OUT_OF_ORDER)).hasValue(OUT_OF_ORDER);
     }
 
     @Test
     void unknownProducerResumesOnlyAfterGivingUpOnAFailedBatch() {
-        reported(0, 0, 5, new ApiError.MessageTooLarge("record 0", 2, 1));
+        reported(0, 0, 5, new RecordError.MessageTooLarge("record 0", 2, 1));
         for (int attempt = 0; attempt <= SequenceGaps.SUCCESSORS_MAX; attempt++) {
-            reported(0, 0, 6, new ApiError.UnknownProducer("orders", 0, 7));
+            reported(0, 0, 6, new RecordError.UnknownProducer("orders", 0, 7));
         }
         reported(0, 0, 6, null);
 
@@ -105,7 +107,7 @@ class SequenceGapsTest {
         for (int partition = 0; partition <= 1_000; partition++) {
             reported(partition, 0, 0, OVERLOADED);
         }
-        reported(0, 0, 1, new ApiError.UnknownProducer("orders", 0, 7));
+        reported(0, 0, 1, new RecordError.UnknownProducer("orders", 0, 7));
         reported(0, 0, 1, null);
 
         assertThat(policies).endsWith(SequencePolicy.KAFKA, SequencePolicy.KAFKA_RESUME);

@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.security.quota.VirtualQuotas;
@@ -61,7 +62,7 @@ class ThrottledWriteTest {
 
         assertThatThrownBy(() -> produce(5_000))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isEqualTo(new ApiError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
+                        .isEqualTo(new RequestError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
 
         time.advance(10_000);
         assertThat(writeTimes).containsExactly(0L, 1L, 1_001L, 2_001L);
@@ -97,7 +98,7 @@ class ThrottledWriteTest {
 
     @Test
     void batchThatOvertookItsPredecessorIsNotCharged() {
-        outcome = CompletableFuture.failedFuture(new ApiError.OutOfOrderSequence("orders", 0, 1, 5, 0).asException());
+        outcome = CompletableFuture.failedFuture(new RecordError.OutOfOrderSequence("orders", 0, 1, 5, 0).asException());
 
         var unused = List.of(produce(5_000), produce(5_000), produce(5_000));
 

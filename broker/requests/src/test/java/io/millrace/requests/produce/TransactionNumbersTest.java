@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests with a coordinator and a partition whose responses the test controls. */
 class TransactionNumbersTest {
-    private static final ApiError ENDED = new ApiError.InvalidTransactionState("", "ended");
+    private static final ApiError ENDED = new TransactionError.InvalidTransactionState("", "ended");
 
     private record Sent(int write, long number, CompletableFuture<String> response) {}
 
@@ -115,9 +117,9 @@ class TransactionNumbersTest {
     void failedLookupIsRetriableAndIsNotCached() {
         var result = write(0, 0);
         lookups.get(0)
-                .completeExceptionally(new ApiError.OutcomeUnknown("t", OptionalInt.empty(), "failover").asException());
+                .completeExceptionally(new RequestError.OutcomeUnknown("t", OptionalInt.empty(), "failover").asException());
 
-        assertThat(errorOf(result)).isInstanceOf(ApiError.CoordinatorUnavailable.class);
+        assertThat(errorOf(result)).isInstanceOf(RequestError.CoordinatorUnavailable.class);
         assertThat(sent).isEmpty();
         completeWrite(0, 0);
     }
@@ -127,7 +129,7 @@ class TransactionNumbersTest {
         var result = write(0, 0);
         lookups.get(0).complete(1L);
         sent.get(0).response().completeExceptionally(ENDED.asException());
-        ApiError fenced = new ApiError.TransactionFenced("id");
+        ApiError fenced = new TransactionError.TransactionFenced("id");
         lookups.get(1).completeExceptionally(fenced.asException());
 
         assertThat(errorOf(result)).isEqualTo(fenced);
@@ -140,7 +142,7 @@ class TransactionNumbersTest {
         sent.get(0).response().completeExceptionally(ENDED.asException());
         lookups.get(1).complete(2L);
 
-        assertThat(errorOf(result)).isInstanceOf(ApiError.ConcurrentTransactions.class);
+        assertThat(errorOf(result)).isInstanceOf(TransactionError.ConcurrentTransactions.class);
         assertThat(sent).hasSize(1);
         completeWrite(0, 0);
         assertThat(lookups).hasSize(3);

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -82,7 +82,7 @@ class WriteContextTest {
 
         assertThatThrownBy(() -> send(second, 1))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isInstanceOf(ApiError.Overloaded.class));
+                        .isInstanceOf(RequestError.Overloaded.class));
         send(callOf("modest"), 100);
         assertThat(gateway.pendingBytes()).isEqualTo(200);
 

@@ -2,7 +2,8 @@ package io.millrace.requests.produce;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -18,7 +19,7 @@ class WriteSequencerTest {
     @Test
     void missDelaysOnlyTheLaterWritesToItsTopic() {
         submit("a", miss);
-        submit("a", CompletableFuture.failedFuture(new ApiError.EmptyBatch().asException()));
+        submit("a", CompletableFuture.failedFuture(new RecordError.EmptyBatch().asException()));
         submit("a", CompletableFuture.completedFuture("second"));
         submit("b", CompletableFuture.completedFuture("other"));
         assertThat(held).isEqualTo(3);
@@ -31,7 +32,7 @@ class WriteSequencerTest {
     void outageAlsoFailsTheWaitingWrites() {
         submit("a", miss);
         CompletionStage<?> waiting = submit("a", CompletableFuture.completedFuture("waiting"));
-        miss.completeExceptionally(new ApiError.CoordinatorUnavailable("down").asException());
+        miss.completeExceptionally(new RequestError.CoordinatorUnavailable("down").asException());
         submit("a", CompletableFuture.completedFuture("retry"));
         assertThat(waiting).isCompletedExceptionally();
         assertThat(sent).containsExactly("retry");

@@ -3,6 +3,11 @@ package io.millrace.requests.request;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.v1.Error;
 import java.util.List;
 import java.util.stream.Stream;
@@ -15,12 +20,12 @@ class ErrorDescriptionsTest {
 
     static Stream<ApiError> errors() {
         return Stream.of(
-                new ApiError.UnknownTopic(HOSTILE),
-                new ApiError.InvalidTopicName(HOSTILE, HOSTILE),
-                new ApiError.InvalidRequest("pattern", HOSTILE),
-                new ApiError.UnknownMember(HOSTILE, HOSTILE),
-                new ApiError.ReassignmentRefused(HOSTILE),
-                new ApiError.NotAuthorized("READ", "TOPIC", HOSTILE));
+                new TopicError.UnknownTopic(HOSTILE),
+                new TopicError.InvalidTopicName(HOSTILE, HOSTILE),
+                new RequestError.InvalidRequest("pattern", HOSTILE),
+                new GroupError.UnknownMember(HOSTILE, HOSTILE),
+                new ClusterError.ReassignmentRefused(HOSTILE),
+                new SecurityError.NotAuthorized("READ", "TOPIC", HOSTILE));
     }
 
     @ParameterizedTest

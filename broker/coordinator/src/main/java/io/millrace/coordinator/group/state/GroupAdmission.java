@@ -10,6 +10,8 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.group.classic.ClassicGroups;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import java.util.List;
@@ -96,7 +98,7 @@ final class GroupAdmission {
             Optional<String> holder =
                     members.instance(group.name(), sender.getInstanceId()).map(Map.Entry::getKey);
             if (holder.isPresent() && !group.principalOf(holder.get()).admits(caller)) {
-                return Optional.of(new ApiError.InstanceIdInUse(group.name(), sender.getInstanceId(), holder.get()));
+                return Optional.of(new GroupError.InstanceIdInUse(group.name(), sender.getInstanceId(), holder.get()));
             }
         }
         long growth = !joins && topics.isEmpty()
@@ -132,7 +134,7 @@ final class GroupAdmission {
         // After UNKNOWN_MEMBER_ID, a client with another principal's instance id would join again in a busy loop.
         return named.stream().anyMatch(identity -> classic.isForeign(group.name(), identity, caller))
                 ? Optional.of(
-                        new ApiError.NotAuthorized(Operation.READ.name(), Resource.Type.GROUP.name(), group.name()))
+                        new SecurityError.NotAuthorized(Operation.READ.name(), Resource.Type.GROUP.name(), group.name()))
                 : checkCreation(group, command.hasJoin(), caller);
     }
 
@@ -152,10 +154,10 @@ final class GroupAdmission {
 
     private Optional<ApiError> checkCreation(ConsumerGroup group, boolean mayCreate, Owner caller) {
         int added = mayCreate && table.group(group.name()).isEmpty() ? 1 : 0;
-        return table.groupCount.check(caller, added, new ApiError.TooManyGroups(group.name(), groupsMax));
+        return table.groupCount.check(caller, added, new GroupError.TooManyGroups(group.name(), groupsMax));
     }
 
     private static Optional<ApiError> unknown(ConsumerGroup group, String memberId) {
-        return Optional.of(new ApiError.UnknownMember(group.name(), memberId));
+        return Optional.of(new GroupError.UnknownMember(group.name(), memberId));
     }
 }

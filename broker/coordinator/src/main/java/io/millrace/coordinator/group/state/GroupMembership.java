@@ -7,6 +7,8 @@ import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import java.util.List;
@@ -133,7 +135,7 @@ final class GroupMembership {
         } else if (found.isEmpty()
                 || found.get().temporarilyLeft()
                 || found.get().isKafkaConsumer()) {
-            return rejected(new ApiError.UnknownMember(key.group(), key.memberId()));
+            return rejected(new GroupError.UnknownMember(key.group(), key.memberId()));
         }
         Member member = found.get();
         boolean isRejoin = heartbeat.getEpoch() == 0;
@@ -141,7 +143,7 @@ final class GroupMembership {
             return rejected(epochAheadError(key.memberId(), heartbeat.getEpoch(), member));
         } else if (!isRejoin && heartbeat.getEpoch() < sessions.seenEpoch(key)) {
             return rejected(
-                    new ApiError.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.getEpoch(), member.epoch()));
+                    new GroupError.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.getEpoch(), member.epoch()));
         }
         Optional<MemberSettings> requested = MemberSettings.requestedBy(heartbeat);
         MemberSettings membership = requested
@@ -173,7 +175,7 @@ final class GroupMembership {
      * coordinator, and a retry will succeed, or it is invalid, and the session will expire.
      */
     static ApiError epochAheadError(String memberId, long epoch, Member known) {
-        return new ApiError.CoordinatorUnavailable(
+        return new RequestError.CoordinatorUnavailable(
                 "member '" + memberId + "' sent epoch " + epoch + ", but this coordinator has epoch " + known.epoch()
                         + "; either the coordinator is being replaced, or the epoch is invalid"
                         + " and the member must rejoin with epoch 0");
@@ -181,7 +183,7 @@ final class GroupMembership {
 
     private GroupReply join(GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
         if (!heartbeat.hasSettings()) {
-            return rejected(new ApiError.InvalidRequest("subscription", "is required when joining"));
+            return rejected(new RequestError.InvalidRequest("subscription", "is required when joining"));
         }
         Optional<ApiError> problem = add(
                 heartbeat.getGroup(),
@@ -204,7 +206,7 @@ final class GroupMembership {
                         || (known.members().isEmpty()
                                 && !MixedGroups.admitsConsumers(known.classic().orElseThrow())))
                 .isPresent()) {
-            return Optional.of(new ApiError.InvalidRequest(
+            return Optional.of(new RequestError.InvalidRequest(
                     GroupMessages.PROTOCOL_FIELD,
                     "the members of group '" + group
                             + "' use Kafka's classic protocol; stop them first, or use another group"));
@@ -212,7 +214,7 @@ final class GroupMembership {
         return table.group(group)
                 .flatMap(known -> known.members().values().stream().findFirst())
                 .filter(member -> member.isKafkaConsumer() != isKafkaConsumer)
-                .map(member -> new ApiError.InvalidRequest(
+                .map(member -> new RequestError.InvalidRequest(
                         GroupMessages.PROTOCOL_FIELD,
                         "the members of group '" + group + "' use "
                                 + (isKafkaConsumer ? "the native protocol" : "Kafka's consumer protocol")
@@ -233,12 +235,12 @@ final class GroupMembership {
         Optional<Map.Entry<String, Member>> previousInstance =
                 membership.isStatic() ? instance(name, membership.instanceId()) : Optional.empty();
         if (previousInstance.isPresent() && !previousInstance.get().getValue().temporarilyLeft()) {
-            return Optional.of(new ApiError.InstanceIdInUse(
+            return Optional.of(new GroupError.InstanceIdInUse(
                     name, membership.instanceId(), previousInstance.get().getKey()));
         }
         int members = table.group(name).map(group -> group.members().size()).orElse(0);
         if (previousInstance.isEmpty() && members >= limits.membersMax()) {
-            return Optional.of(new ApiError.GroupFull(name, limits.membersMax()));
+            return Optional.of(new GroupError.GroupFull(name, limits.membersMax()));
         }
         long epoch = decision.newEpoch(name);
         Member member = Member.joining(membership, epoch, kafkaConsumer);
@@ -269,13 +271,13 @@ final class GroupMembership {
 
     Optional<ApiError> validate(MemberSettings membership, MemberSettings before) {
         if (!membership.instanceId().equals(before.instanceId())) {
-            return Optional.of(new ApiError.InvalidRequest("instance_id", "cannot be changed after joining"));
+            return Optional.of(new RequestError.InvalidRequest("instance_id", "cannot be changed after joining"));
         } else if (!membership.assignor().isEmpty() && !assignors.names().contains(membership.assignor())) {
-            return Optional.of(new ApiError.InvalidRequest(
+            return Optional.of(new RequestError.InvalidRequest(
                     "assignor", "'" + membership.assignor() + "' is not one of " + assignors.names()));
         }
         return SubscriptionPatterns.validate(membership.pattern())
-                .map(problem -> new ApiError.InvalidRequest("pattern", problem));
+                .map(problem -> new RequestError.InvalidRequest("pattern", problem));
     }
 
     /**
@@ -350,7 +352,7 @@ final class GroupMembership {
                 .map(member -> GroupReply.newBuilder()
                         .setAssigned(assignmentOf(member))
                         .build())
-                .orElseGet(() -> rejected(new ApiError.UnknownMember(group, memberId)));
+                .orElseGet(() -> rejected(new GroupError.UnknownMember(group, memberId)));
     }
 
     HeartbeatResponse assignmentOf(Member member) {

@@ -19,6 +19,8 @@ import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
@@ -194,7 +196,7 @@ public final class GroupStateMachine
                 };
         return table.group(group)
                 .filter(known -> needsIntactGroup && known.isDamaged())
-                .map(damaged -> new ApiError.CoordinatorUnavailable("the stored state of group '" + group
+                .map(damaged -> new RequestError.CoordinatorUnavailable("the stored state of group '" + group
                         + "' is damaged; check the group's offsets, delete the group, and set the offsets again"));
     }
 
@@ -227,7 +229,7 @@ public final class GroupStateMachine
 
     private GroupReply ifExists(GroupCommand command, Function<ConsumerGroup, GroupReply> handler) {
         String name = GroupMessages.groupOf(command);
-        return table.group(name).map(handler).orElseGet(() -> rejected(new ApiError.UnknownGroup(name)));
+        return table.group(name).map(handler).orElseGet(() -> rejected(new GroupError.UnknownGroup(name)));
     }
 
     // Offsets.
@@ -250,10 +252,10 @@ public final class GroupStateMachine
         if (!fetch.getMemberId().isEmpty()) {
             Optional<Member> member = group.flatMap(known -> known.member(fetch.getMemberId()));
             if (member.isEmpty()) {
-                return rejected(new ApiError.UnknownMember(fetch.getGroup(), fetch.getMemberId()));
+                return rejected(new GroupError.UnknownMember(fetch.getGroup(), fetch.getMemberId()));
             } else if (member.get().isKafkaConsumer()
                     && fetch.getEpoch() != member.get().epoch()) {
-                return rejected(new ApiError.FencedMemberEpoch(
+                return rejected(new GroupError.FencedMemberEpoch(
                         fetch.getGroup(),
                         fetch.getMemberId(),
                         fetch.getEpoch(),
@@ -284,7 +286,7 @@ public final class GroupStateMachine
         Optional<Set<String>> classicTopics =
                 classic.describe(group).map(ClassicMembership::subscribedTopics).orElse(Optional.of(Set.of()));
         if (classicTopics.isEmpty()) {
-            return rejected(new ApiError.GroupNotEmpty(group.name(), memberCount(group)));
+            return rejected(new GroupError.GroupNotEmpty(group.name(), memberCount(group)));
         }
         Set<String> subscribed = new HashSet<>(classicTopics.get());
         subscribed.addAll(topics.names(group.owners().keySet()).values()); // includes the matches of patterns
@@ -320,7 +322,7 @@ public final class GroupStateMachine
                 .build();
         StoredConsumerTimeouts effective = GroupMessages.effectiveTimeouts(after, change.getDefaults());
         if (!after.equals(before) && effective.getHeartbeatMillis() >= effective.getSessionMillis()) {
-            return rejected(new ApiError.InvalidRequest(
+            return rejected(new RequestError.InvalidRequest(
                     "consumer.heartbeat.interval.ms",
                     "is " + effective.getHeartbeatMillis() + ", but must be below the session timeout of "
                             + effective.getSessionMillis()));
@@ -421,11 +423,11 @@ public final class GroupStateMachine
     private GroupReply delete(ConsumerGroup group, DecisionBuilder decision) {
         int members = memberCount(group);
         if (members > 0) {
-            return rejected(new ApiError.GroupNotEmpty(group.name(), members));
+            return rejected(new GroupError.GroupNotEmpty(group.name(), members));
         } else if (group.isDamaged()) { // the lost record may have been a marker
             transactions.discard(group.name(), pending -> true, decision);
         } else if (hasPendingOffsets(group.name())) {
-            return rejected(new ApiError.UnstableOffsets(group.name()));
+            return rejected(new GroupError.UnstableOffsets(group.name()));
         }
         deleteGroup(group.name(), decision);
         return GroupMessages.DONE;

@@ -4,6 +4,7 @@ import io.millrace.coordinator.format.GroupCommand.ConsumerHeartbeat;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collections;
 import java.util.Map;
@@ -82,13 +83,13 @@ final class KafkaConsumerMembership {
             return Optional.of(members.instance(heartbeat.getGroup(), instanceId)
                     .filter(other -> !instanceId.isEmpty() && !other.getKey().equals(heartbeat.getMemberId()))
                     .<ApiError>map(
-                            other -> new ApiError.InstanceIdInUse(heartbeat.getGroup(), instanceId, other.getKey()))
-                    .orElseGet(() -> new ApiError.UnknownMember(heartbeat.getGroup(), heartbeat.getMemberId())));
+                            other -> new GroupError.InstanceIdInUse(heartbeat.getGroup(), instanceId, other.getKey()))
+                    .orElseGet(() -> new GroupError.UnknownMember(heartbeat.getGroup(), heartbeat.getMemberId())));
         }
         Member member = found.get();
         return heartbeat.getEpoch() == member.epoch() || hasMissedResponse(heartbeat, member)
                 ? Optional.empty()
-                : Optional.of(new ApiError.FencedMemberEpoch(
+                : Optional.of(new GroupError.FencedMemberEpoch(
                         heartbeat.getGroup(), heartbeat.getMemberId(), heartbeat.getEpoch(), member.epoch()));
     }
 
@@ -226,6 +227,6 @@ final class KafkaConsumerMembership {
                 && committed.stream().allMatch(partition -> held.getOrDefault(partition, Long.MAX_VALUE) <= epoch);
         return epoch == member.epoch() || stillHeld
                 ? Optional.empty()
-                : Optional.of(new ApiError.FencedMemberEpoch(group, memberId, epoch, member.epoch()));
+                : Optional.of(new GroupError.FencedMemberEpoch(group, memberId, epoch, member.epoch()));
     }
 }

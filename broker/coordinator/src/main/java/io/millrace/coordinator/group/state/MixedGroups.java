@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -160,7 +160,7 @@ final class MixedGroups {
         Set<PartitionKey> reserved = reservedIn(group);
         if (reserved.stream().anyMatch(key -> topics.withId(key.topicId()).isEmpty() && !topics.isDeleted(key))) {
             return rejected(
-                    new ApiError.CoordinatorUnavailable("the coordinator does not know all topics of the group yet"));
+                    new RequestError.CoordinatorUnavailable("the coordinator does not know all topics of the group yet"));
         }
         BiPredicate<String, Integer> isReserved = (name, number) -> topics.named(name)
                 .filter(topic -> reserved.contains(new PartitionKey(topic.id(), number)))

@@ -7,6 +7,8 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.PartitionKey;
 import java.util.Optional;
 import java.util.Set;
@@ -49,7 +51,7 @@ final class OffsetCommits {
                 && commit.getAllowRewind()
                 && commit.getOffsetsList().stream().anyMatch(offset -> !open.pendingFor(partitionOf(offset.getStored()))
                         .isEmpty())) {
-            return GroupMessages.rejected(new ApiError.UnstableOffsets(commit.getGroup()));
+            return GroupMessages.rejected(new GroupError.UnstableOffsets(commit.getGroup()));
         }
         return checkSender(commit).orElseGet(() -> commitEach(commit, decision));
     }
@@ -105,7 +107,7 @@ final class OffsetCommits {
         } else if (group == null) {
             return transactional
                     ? Optional.of(ClassicMembership.status(ClassicError.ILLEGAL_GENERATION))
-                    : rejected(new ApiError.UnknownGroup(commit.getGroup()));
+                    : rejected(new GroupError.UnknownGroup(commit.getGroup()));
         } else if (group.hasClassicMembers()
                 ? group.member(commit.getMemberId()).isPresent()
                 : !group.isEmpty()) {
@@ -123,11 +125,11 @@ final class OffsetCommits {
         if (commit.getMemberId().isEmpty()) {
             int members =
                     table.group(group).map(known -> known.members().size()).orElse(0) + classic.memberCount(group);
-            return members > 0 ? rejected(new ApiError.GroupNotEmpty(group, members)) : Optional.empty();
+            return members > 0 ? rejected(new GroupError.GroupNotEmpty(group, members)) : Optional.empty();
         }
         Member member = member(commit).orElse(null);
         if (member == null) {
-            return rejected(new ApiError.UnknownMember(group, commit.getMemberId()));
+            return rejected(new GroupError.UnknownMember(group, commit.getMemberId()));
         } else if (member.isKafkaConsumer()) {
             Set<PartitionKey> partitions = new TreeSet<>();
             commit.getOffsetsList().forEach(offset -> partitions.add(partitionOf(offset.getStored())));
@@ -138,7 +140,7 @@ final class OffsetCommits {
             return rejected(GroupMembership.epochAheadError(commit.getMemberId(), commit.getEpoch(), member));
         } else if (commit.getEpoch() < 1) {
             return rejected(
-                    new ApiError.FencedMemberEpoch(group, commit.getMemberId(), commit.getEpoch(), member.epoch()));
+                    new GroupError.FencedMemberEpoch(group, commit.getMemberId(), commit.getEpoch(), member.epoch()));
         }
         return Optional.empty();
     }
@@ -162,11 +164,11 @@ final class OffsetCommits {
             if (held.isPresent()
                     && (!held.get().containsKey(partition)
                             || held.get().getOrDefault(partition, 0L) > commit.getEpoch())) {
-                return Optional.of(new ApiError.PartitionNotOwned(
+                return Optional.of(new GroupError.PartitionNotOwned(
                         commit.getGroup(), commit.getMemberId(), offset.getTopic(), partition.partition()));
             }
             return topics.isDeleted(partition)
-                    ? Optional.of(new ApiError.UnknownTopic(offset.getTopic()))
+                    ? Optional.of(new TopicError.UnknownTopic(offset.getTopic()))
                     : Optional.empty();
         };
     }

@@ -7,6 +7,7 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredPendingOffset;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -61,7 +62,7 @@ final class TransactionalOffsets {
         if (number <= known.lastMarker(request.getProducerId())
                 || known.pendingOf(request.getProducerId()).stream()
                         .anyMatch(own -> own.getTransactionNumber() > number)) {
-            return Optional.of(new ApiError.InvalidTransactionState(
+            return Optional.of(new TransactionError.InvalidTransactionState(
                     "", "the transaction ended before its offsets reached the group coordinator"));
         }
         int overheadBytes = RECORD_OVERHEAD_BYTES + group.getBytes(UTF_8).length;
@@ -71,7 +72,7 @@ final class TransactionalOffsets {
                 .mapToLong(offset -> (long) overheadBytes + offset.getMetadata().getBytes(UTF_8).length)
                 .sum();
         return bytes > PENDING_BYTES_PER_GROUP_MAX
-                ? Optional.of(new ApiError.TransactionLimitReached(
+                ? Optional.of(new TransactionError.TransactionLimitReached(
                         "bytes of pending offsets in a group", PENDING_BYTES_PER_GROUP_MAX))
                 : Optional.empty();
     }

@@ -19,6 +19,8 @@ import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.DeliveryError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.RunAs;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -150,7 +152,7 @@ public final class RouteStateMachine
     private RouteReply withRoute(RouteCommand command, Function<RouteState, RouteReply> action) {
         return find(command.getName(), command.getId())
                 .map(action)
-                .orElseGet(() -> rejected(new ApiError.UnknownRoute(command.getName())));
+                .orElseGet(() -> rejected(new DeliveryError.UnknownRoute(command.getName())));
     }
 
     /** Returns empty also if another route has taken the name since the command or the step was created. */
@@ -180,14 +182,14 @@ public final class RouteStateMachine
             boolean isSame = existing.definition.getSourceId() == definition.getSourceId()
                     && existing.definition.getTargetId() == definition.getTargetId()
                     && existing.definition.getFilter().equals(definition.getFilter());
-            return isSame ? changed(existing) : rejected(new ApiError.RouteAlreadyExists(name));
+            return isSame ? changed(existing) : rejected(new DeliveryError.RouteAlreadyExists(name));
         }
         Owner charged = create.getImported()
                 ? Owner.NONE
                 : RouteRecords.runAs(definition).owner();
         Optional<ApiError> full = checkSlots(charged, create.getStartOffsetsCount());
         if (reaches(definition.getTargetId(), definition.getSourceId(), new HashSet<>())) {
-            return rejected(new ApiError.PolicyViolation("the route would form a cycle: records of topic "
+            return rejected(new RequestError.PolicyViolation("the route would form a cycle: records of topic "
                     + definition.getTarget() + " already reach topic " + definition.getSource()));
         } else if (full.isPresent()) {
             return rejected(full.get());
@@ -210,8 +212,8 @@ public final class RouteStateMachine
         String noRoute = "the cluster has reached the limit of " + ROUTES_MAX + " routes; delete a route";
         String noPartitions = tooManyPartitions((int) partitionSlots.used() + partitions);
         return routeSlots
-                .check(owner, 1, new ApiError.PolicyViolation(noRoute))
-                .or(() -> partitionSlots.check(owner, partitions, new ApiError.PolicyViolation(noPartitions)));
+                .check(owner, 1, new RequestError.PolicyViolation(noRoute))
+                .or(() -> partitionSlots.check(owner, partitions, new RequestError.PolicyViolation(noPartitions)));
     }
 
     private RouteReply setPaused(RouteState route, boolean paused) {

@@ -29,6 +29,8 @@ import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.DeliveryError;
+import io.millrace.node.error.RequestError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -70,7 +72,7 @@ public final class SchedulerStateMachine
             .setDone(SchedulerReply.Done.getDefaultInstance())
             .build();
     private static final ApiError NO_TIME =
-            new ApiError.CoordinatorUnavailable("no other broker has confirmed the time yet");
+            new RequestError.CoordinatorUnavailable("no other broker has confirmed the time yet");
 
     /**
      * The limits of a scheduler.
@@ -243,11 +245,11 @@ public final class SchedulerStateMachine
         cluster.add(caller, weight.heldBy(caller) + command.getOwnElsewhere());
         cluster.add(Owner.NONE, weight.used() + command.getLoadElsewhere() - cluster.used());
         Optional<ApiError> full =
-                cluster.check(caller, added, new ApiError.TooManyScheduledMessages(limits.pendingMax()));
+                cluster.check(caller, added, new DeliveryError.TooManyScheduledMessages(limits.pendingMax()));
         if (acceptedMillis == 0) {
             return Optional.of(NO_TIME);
         } else if (isDeleted.test(topicId)) {
-            return Optional.of(new ApiError.CoordinatorUnavailable("the topic was deleted during the request"));
+            return Optional.of(new RequestError.CoordinatorUnavailable("the topic was deleted during the request"));
         } else if (full.isPresent()) {
             return full;
         }
@@ -255,15 +257,15 @@ public final class SchedulerStateMachine
             long millis = message.hasDelayMillis() ? message.getDelayMillis() : message.getDeliverAtMillis();
             long millisMax = DELAY_MILLIS_MAX + (message.hasDelayMillis() ? 0 : acceptedMillis);
             if (millis < 0 || millis > millisMax) {
-                return Optional.of(new ApiError.InvalidRequest(
+                return Optional.of(new RequestError.InvalidRequest(
                         message.hasDelayMillis() ? "delay_millis" : "deliver_at_millis",
                         millis + " is not between 0 and " + millisMax + " (366 days from now)"));
             } else if (message.hasRestoredId() && isInUse(topicId, message.getRestoredId())) {
-                return Optional.of(new ApiError.PolicyViolation("another scheduled message has the number "
+                return Optional.of(new RequestError.PolicyViolation("another scheduled message has the number "
                         + message.getRestoredId() + "; wait until it is delivered, or restore into a new cluster"));
             } else if (!payloads.isRetained(message.getPayloadOffset())) {
                 // The truncation has overtaken the command. The client's retry writes the payloads again.
-                return Optional.of(new ApiError.CoordinatorUnavailable("the request took too long to arrive"));
+                return Optional.of(new RequestError.CoordinatorUnavailable("the request took too long to arrive"));
             }
         }
         return Optional.empty();
@@ -296,7 +298,7 @@ public final class SchedulerStateMachine
     private SchedulerReply commit(IndexEntry entry) {
         if (!isHalf(entry)) {
             return rejected(
-                    new ApiError.InvalidRequest("id", "names a delayed message; only a half message can be committed"));
+                    new RequestError.InvalidRequest("id", "names a delayed message; only a half message can be committed"));
         }
         return found(
                 entry.getStatus() == MessageStatus.PREPARED

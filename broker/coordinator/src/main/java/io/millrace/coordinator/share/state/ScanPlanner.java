@@ -12,6 +12,8 @@ import io.millrace.coordinator.format.StoredShareMessages;
 import io.millrace.coordinator.format.StoredShareReset;
 import io.millrace.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
 import java.util.HashMap;
@@ -46,7 +48,7 @@ final class ScanPlanner {
     static final int SCANS_MAX = 10_000;
 
     private static final ApiError NEVER_CONSUMED =
-            new ApiError.InvalidRequest("topic", "has never been consumed by the group");
+            new RequestError.InvalidRequest("topic", "has never been consumed by the group");
 
     private final ShareGroupState state;
     private final ShareContext context;
@@ -87,7 +89,7 @@ final class ScanPlanner {
 
     private Optional<ApiError> checkNewCursors(ShareCommand.SubscribedTopic topic, int count) {
         if (count > 0 && state.cursors.size() + count > context.limits.partitionsMax()) {
-            return Optional.of(new ApiError.InvalidRequest(
+            return Optional.of(new RequestError.InvalidRequest(
                     "topics",
                     "with topic '" + topic.getName() + "', the group would have more than "
                             + context.limits.partitionsMax() + " partitions; use several groups"));
@@ -104,7 +106,7 @@ final class ScanPlanner {
             added +=
                     Math.max(0, topic.getPartitions() - cursorsOf(topic.getId()).size());
             Optional<ApiError> error = isDeleted.test(topic.getId())
-                    ? Optional.of(new ApiError.UnknownTopic(topic.getName()))
+                    ? Optional.of(new TopicError.UnknownTopic(topic.getName()))
                     : checkNewCursors(topic, added);
             if (error.isPresent()) {
                 return rejected(error.get());
@@ -195,7 +197,7 @@ final class ScanPlanner {
                 cursor.setPosition(cursor.getResolvedOffset());
             } else if (command.getRedrive() && cursor.getResolvedOffset() > cursor.getEndOffset()) {
                 // A cursor has one range. Extending it would also redrive the purged dead letters in between.
-                return rejected(new ApiError.PolicyViolation(
+                return rejected(new RequestError.PolicyViolation(
                         "a redrive from before the last purge is in progress; let the group consume it, and retry"));
             }
             cursor.setResolvedOffset(command.getEndOffset())
@@ -226,16 +228,16 @@ final class ScanPlanner {
         if (cursorsOf(cursor.getTopicId()).isEmpty()) {
             return rejected(NEVER_CONSUMED);
         } else if (isDeleted.test(at.deadLetterTopicId()) || cursor.getDeadLetterTopicId() != at.deadLetterTopicId()) {
-            return rejected(new ApiError.InvalidRequest("topic", "its dead-letter topic was deleted"));
+            return rejected(new RequestError.InvalidRequest("topic", "its dead-letter topic was deleted"));
         } else if (offset < cursor.getResolvedOffset()
                 || cursor.getRedrivenOffsetsList().contains(offset)) {
             return rejected(
-                    new ApiError.InvalidRequest("offset", "dead letter " + offset + " was already redriven or purged"));
+                    new RequestError.InvalidRequest("offset", "dead letter " + offset + " was already redriven or purged"));
         } else if (remembered >= ShareLimits.SINGLE_REDRIVES_MAX) {
-            return rejected(new ApiError.PolicyViolation("the group has redriven " + remembered
+            return rejected(new RequestError.PolicyViolation("the group has redriven " + remembered
                     + " dead letters individually, which is the limit; redrive or purge all remaining ones"));
         } else if (capacity() < 1) {
-            return rejected(new ApiError.PolicyViolation("the group has " + state.messages.size()
+            return rejected(new RequestError.PolicyViolation("the group has " + state.messages.size()
                     + " unfinished messages, which is its limit; let it consume some, and retry"));
         }
         track(List.of(letter), offset + 1);

@@ -11,7 +11,7 @@ import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareMessages;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ImportStateResponse;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -76,7 +76,7 @@ public final class ShareBackups {
         // Each topic can have a redrive cursor in addition to those of its partitions.
         if (state.cursors.size() + addedCursors > 2L * limits.partitionsMax()
                 || state.messages.size() + newMessages.size() > limits.groupTrackedMax()) {
-            return rejected(new ApiError.PolicyViolation("the share group would have more than "
+            return rejected(new RequestError.PolicyViolation("the share group would have more than "
                     + limits.partitionsMax() + " partitions or " + limits.groupTrackedMax() + " unfinished messages"));
         }
         if (state.settings.kafkaDefaults() && consumed.isEmpty() && state.messages.isEmpty()) {

@@ -14,6 +14,8 @@ import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ShareGroupMember;
@@ -134,7 +136,7 @@ final class ShareGroup {
         ShareCommand.Heartbeat heartbeat = command.getHeartbeat();
         String memberId = context.memberKey(heartbeat.getMemberId());
         if (!members.containsKey(memberId) && members.size() >= context.limits.membersMax()) {
-            return rejected(new ApiError.GroupFull(state.name, context.limits.membersMax()));
+            return rejected(new GroupError.GroupFull(state.name, context.limits.membersMax()));
         }
         Optional<ApiError> full = context.members.check(state.owner(), members.containsKey(memberId) ? 0 : 1);
         if (full.isPresent()) {
@@ -223,12 +225,12 @@ final class ShareGroup {
      */
     ShareReply reset(ShareCommand command, LongPredicate isDeleted) {
         if (consumerCount() > 0) {
-            return rejected(new ApiError.GroupNotEmpty(state.name, consumerCount()));
+            return rejected(new GroupError.GroupNotEmpty(state.name, consumerCount()));
         } else if (context.nowMillis < rejoinUntilMillis) {
-            return rejected(new ApiError.CoordinatorUnavailable(
+            return rejected(new RequestError.CoordinatorUnavailable(
                     "the share group's new coordinator is waiting for its members; retry in a few seconds"));
         } else if (state.header.getSettingsOnly() && !command.hasNonce()) {
-            return rejected(new ApiError.UnknownGroup(state.name));
+            return rejected(new GroupError.UnknownGroup(state.name));
         }
         ShareReply reply = scans.reset(command.getReset(), isDeleted);
         if (!command.getKafka() && reply.hasWasReset()) {

@@ -10,6 +10,7 @@ import io.millrace.controller.setting.SettingType;
 import io.millrace.controller.setting.TextType;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import java.time.Duration;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
@@ -208,7 +209,7 @@ public record ShareSettings(
         unknown.addAll(reset);
         unknown.removeAll(CATALOG.names());
         if (!unknown.isEmpty()) {
-            return Optional.of(new ApiError.InvalidRequest(
+            return Optional.of(new RequestError.InvalidRequest(
                     "settings",
                     "'" + ClientText.escape(unknown.first()) + "' is unknown; use one of " + DEFAULT.values.keySet()));
         }
@@ -251,7 +252,7 @@ public record ShareSettings(
             return type.parse(text);
         } catch (IllegalArgumentException e) {
             String problem = "is '" + ClientText.escape(text) + "', but must be " + type.expected();
-            throw new ApiError.InvalidRequest(setting.name(), problem).asException();
+            throw new RequestError.InvalidRequest(setting.name(), problem).asException();
         }
     }
 }

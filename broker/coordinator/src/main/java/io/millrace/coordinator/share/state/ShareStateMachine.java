@@ -16,6 +16,8 @@ import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
 import java.util.Comparator;
 import java.util.List;
@@ -125,7 +127,7 @@ public final class ShareStateMachine
     private ShareReply decide(ShareCommand command, Function<ShareGroup, ShareReply> decision) {
         return withGroup(command, group -> {
             if (group.state.damaged) {
-                return rejected(new ApiError.CoordinatorUnavailable(
+                return rejected(new RequestError.CoordinatorUnavailable(
                         "the stored state of the share group is damaged; delete it with `millrace queue delete`"));
             }
             group.expire(); // the runtime's timer can be late, and the command must not see leases that are over
@@ -168,13 +170,13 @@ public final class ShareStateMachine
         boolean settingsOnly = command.getKafka() && command.hasAlter();
         boolean hasNothingToStore = settingsOnly && command.getAlter().getChangesCount() == 0;
         if (!command.hasNonce() || hasNothingToStore || name.isEmpty()) {
-            return rejected(new ApiError.UnknownGroup(name));
+            return rejected(new GroupError.UnknownGroup(name));
         }
         if (context.groups.available(context.caller) <= 0) {
             evictSettings();
         }
         Optional<ApiError> full =
-                context.groups.check(context.caller, 1, new ApiError.TooManyGroups(name, context.limits.groupsMax()));
+                context.groups.check(context.caller, 1, new GroupError.TooManyGroups(name, context.limits.groupsMax()));
         if (full.isPresent()) {
             return rejected(full.get());
         }
@@ -229,7 +231,7 @@ public final class ShareStateMachine
 
     private ShareReply delete(ShareGroup group) {
         if (!group.state.damaged && group.consumerCount() > 0) {
-            return rejected(new ApiError.GroupNotEmpty(group.state.name, group.consumerCount()));
+            return rejected(new GroupError.GroupNotEmpty(group.state.name, group.consumerCount()));
         }
         var tombstone = new KeyedRecord<>(
                 group.state.name, ShareGroupState.newRecord().setTombstone(true).build());

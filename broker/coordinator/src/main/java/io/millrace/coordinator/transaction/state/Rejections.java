@@ -4,6 +4,7 @@ import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TransactionError;
 import java.util.Optional;
 
 /** The replies with which the transaction coordinator rejects requests. */
@@ -15,27 +16,27 @@ public final class Rejections {
         Optional<Outcome> outcome = state.outcomeOf(producer);
         return outcome.isPresent() && state.isOwnedBy(producer)
                 ? rejectEnded(id, outcome.get())
-                : rejected(new ApiError.TransactionFenced(id));
+                : rejected(new TransactionError.TransactionFenced(id));
     }
 
     /** Rejects a request that contradicts the outcome of its transaction. */
     static TransactionReply rejectEnded(String id, Outcome outcome) {
         return rejected(
                 switch (outcome) {
-                    case COMMITTED -> new ApiError.InvalidTransactionState(id, "the transaction is already committed");
+                    case COMMITTED -> new TransactionError.InvalidTransactionState(id, "the transaction is already committed");
                     case ABORTED_BY_CLIENT ->
-                        new ApiError.TransactionAborted(id, ApiError.TransactionAborted.Cause.CLIENT);
+                        new TransactionError.TransactionAborted(id, TransactionError.TransactionAborted.Cause.CLIENT);
                     case ABORTED_BY_TIMEOUT ->
-                        new ApiError.TransactionAborted(id, ApiError.TransactionAborted.Cause.TIMEOUT);
+                        new TransactionError.TransactionAborted(id, TransactionError.TransactionAborted.Cause.TIMEOUT);
                     case ABORTED_BY_OPERATOR ->
-                        new ApiError.TransactionAborted(id, ApiError.TransactionAborted.Cause.OPERATOR);
-                    case ABORTED_BY_FENCING -> new ApiError.TransactionFenced(id);
+                        new TransactionError.TransactionAborted(id, TransactionError.TransactionAborted.Cause.OPERATOR);
+                    case ABORTED_BY_FENCING -> new TransactionError.TransactionFenced(id);
                     case OUTCOME_UNSPECIFIED, UNRECOGNIZED -> throw new IllegalArgumentException("unknown outcome");
                 });
     }
 
     static TransactionReply invalid(String id, String problem) {
-        return rejected(new ApiError.InvalidTransactionState(id, problem));
+        return rejected(new TransactionError.InvalidTransactionState(id, problem));
     }
 
     public static TransactionReply rejected(ApiError error) {

@@ -5,6 +5,7 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TransactionError;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -48,7 +49,7 @@ final class TransactionCapacities {
     }
 
     Optional<ApiError> checkGrowth(TransactionMetadata state, Participants after) {
-        var full = new ApiError.TransactionLimitReached("participants per coordinator", PARTICIPANTS_MAX);
+        var full = new TransactionError.TransactionLimitReached("participants per coordinator", PARTICIPANTS_MAX);
         return participants.check(state.owner(), weight(after) - weight(state.participants()), full);
     }
 

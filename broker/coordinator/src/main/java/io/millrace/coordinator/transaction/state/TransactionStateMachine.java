@@ -23,6 +23,8 @@ import io.millrace.coordinator.transaction.state.DelayedRequests.OnFailover;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.TransactionDescription;
@@ -195,9 +197,9 @@ public final class TransactionStateMachine
     private TransactionReply withState(String id, Function<TransactionMetadata, TransactionReply> handler) {
         TransactionMetadata state = table.get(id);
         if (state == null) {
-            return rejected(new ApiError.UnknownTransactionalId(id));
+            return rejected(new TransactionError.UnknownTransactionalId(id));
         } else if (state.stored().getDamaged()) {
-            return rejected(new ApiError.CoordinatorUnavailable(
+            return rejected(new RequestError.CoordinatorUnavailable(
                     "the stored state of the transactional id is damaged; reset it with `millrace transaction abort`"));
         }
         return handler.apply(state);
@@ -218,16 +220,16 @@ public final class TransactionStateMachine
     // Producers.
 
     private TransactionReply create(String id, TransactionCommand.Init init) {
-        var limit = new ApiError.TransactionLimitReached("transactional ids per coordinator", limits.idsMax());
+        var limit = new TransactionError.TransactionLimitReached("transactional ids per coordinator", limits.idsMax());
         Optional<ApiError> full = capacities.ids.check(caller, 1, limit);
         Optional<String> evicted = full.flatMap(error -> capacities.evictable(caller, wallMillis()));
         if (id.isEmpty()) {
-            return rejected(new ApiError.InvalidRequest("transactional_id", "must not be empty"));
+            return rejected(new RequestError.InvalidRequest("transactional_id", "must not be empty"));
         } else if (full.isPresent() && evicted.isEmpty()) {
             // Clients retry the first error, and an idle id can be evicted within a minute.
             return rejected(
                     capacities.hasIdle(caller)
-                            ? new ApiError.CoordinatorUnavailable(
+                            ? new RequestError.CoordinatorUnavailable(
                                     "it has too many transactional ids, and all were used in the last minute")
                             : full.get());
         } else if (spareId.isEmpty()) {
@@ -250,7 +252,7 @@ public final class TransactionStateMachine
                 && !state.isOpen()
                 && state.outcomeOf(state.producer()).isEmpty();
         if (previous.isPresent() && !isRepeated && !state.isCurrent(previous.get())) {
-            return rejected(new ApiError.TransactionFenced(id));
+            return rejected(new TransactionError.TransactionFenced(id));
         }
         ProducerIdentity next =
                 (isRepeated ? state.producer() : state.producer().bumped()).usableWith(spareId);
@@ -286,9 +288,9 @@ public final class TransactionStateMachine
         Optional<ApiError> full = capacities.checkGrowth(state, all);
         if (all.partitions().size() > limits.partitionsMax()) {
             return rejected(
-                    new ApiError.TransactionLimitReached("partitions in a transaction", limits.partitionsMax()));
+                    new TransactionError.TransactionLimitReached("partitions in a transaction", limits.partitionsMax()));
         } else if (all.groups().size() > limits.groupsMax()) {
-            return rejected(new ApiError.TransactionLimitReached("groups in a transaction", limits.groupsMax()));
+            return rejected(new TransactionError.TransactionLimitReached("groups in a transaction", limits.groupsMax()));
         } else if (full.isPresent()) {
             return rejected(full.get());
         } else if (state.isOpen()) {
@@ -328,15 +330,15 @@ public final class TransactionStateMachine
         if (!isNew) {
             Outcome outcome = state.outcomeOf(producer).orElse(null);
             if (outcome == null) {
-                return isCurrent ? invalid(id, "no transaction is open") : rejected(new ApiError.TransactionFenced(id));
+                return isCurrent ? invalid(id, "no transaction is open") : rejected(new TransactionError.TransactionFenced(id));
             } else if (end.getCommit() && !end.getBumpEpoch() && !isCurrent && outcome != Outcome.COMMITTED) {
                 // The epoch was shared. This may be a repeated commit, and a late add opened the aborted transaction.
-                return rejected(new ApiError.TransactionFenced(id));
+                return rejected(new TransactionError.TransactionFenced(id));
             } else if (outcome == Outcome.ABORTED_BY_FENCING || end.getCommit() != (outcome == Outcome.COMMITTED)) {
                 return rejectEnded(id, outcome);
             }
         } else if (end.getCommit() && pause.isActive(nowMillis)) {
-            TransactionReply retry = rejected(new ApiError.ConcurrentTransactions(id));
+            TransactionReply retry = rejected(new TransactionError.ConcurrentTransactions(id));
             OnFailover onFailover = end.getBumpEpoch() ? OnFailover.REPEAT : OnFailover.OUTCOME_UNKNOWN;
             deferral = delayed.add(CommitPause.WAITING_COMMITS, onFailover, nowMillis, () -> retry);
             return retry;
@@ -364,7 +366,7 @@ public final class TransactionStateMachine
     private TransactionReply forceAbort(String id) {
         TransactionMetadata state = table.get(id);
         if (state == null) {
-            return rejected(new ApiError.UnknownTransactionalId(id));
+            return rejected(new TransactionError.UnknownTransactionalId(id));
         } else if (state.stored().getDamaged()) {
             ProducerIdentity next = state.producer().movedTo(spareId);
             if (next == null) {
@@ -450,7 +452,7 @@ public final class TransactionStateMachine
     /** Defers a request until the markers are committed, and returns its reply in case that takes too long. */
     private TransactionReply retryLater(String id, Supplier<TransactionReply> resume) {
         deferral = delayed.add(id, OnFailover.REPEAT, nowMillis, resume);
-        return rejected(new ApiError.ConcurrentTransactions(id));
+        return rejected(new TransactionError.ConcurrentTransactions(id));
     }
 
     // Inspection.
@@ -458,7 +460,7 @@ public final class TransactionStateMachine
     private TransactionReply describe(String id) {
         TransactionMetadata state = table.get(id);
         if (state == null) {
-            return rejected(new ApiError.UnknownTransactionalId(id));
+            return rejected(new TransactionError.UnknownTransactionalId(id));
         }
         Unmarked rest = unmarked.get(id);
         Participants shown = rest == null ? state.participants() : new Participants(rest.partitions(), rest.groups());

@@ -9,6 +9,8 @@ import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.HeartbeatResponse;
@@ -148,27 +150,27 @@ class GroupStateMachineTest {
 
     @Test
     void unknownOrInvalidRequestsAreRejected() {
-        assertThat(errorOf(heartbeat("a", 3, List.of()))).isEqualTo(new ApiError.UnknownMember(G, "a"));
-        assertThat(errorOf(handle(GroupFixtures.describe(G)))).isEqualTo(new ApiError.UnknownGroup(G));
-        assertThat(errorOf(handle(GroupFixtures.delete(G)))).isEqualTo(new ApiError.UnknownGroup(G));
-        assertThat(errorOf(commit("a", 1, 0, 5, false))).isEqualTo(new ApiError.UnknownMember(G, "a"));
+        assertThat(errorOf(heartbeat("a", 3, List.of()))).isEqualTo(new GroupError.UnknownMember(G, "a"));
+        assertThat(errorOf(handle(GroupFixtures.describe(G)))).isEqualTo(new GroupError.UnknownGroup(G));
+        assertThat(errorOf(handle(GroupFixtures.delete(G)))).isEqualTo(new GroupError.UnknownGroup(G));
+        assertThat(errorOf(commit("a", 1, 0, 5, false))).isEqualTo(new GroupError.UnknownMember(G, "a"));
         assertThat(errorOf(handle(GroupFixtures.heartbeat(G, "a", 0, Optional.empty(), Set.of()))))
-                .isInstanceOf(ApiError.InvalidRequest.class);
-        assertThat(errorOf(join("a", matching("(")))).isInstanceOf(ApiError.InvalidRequest.class);
-        assertThat(errorOf(join("a", matching("((a{1000}){1000}){1000}")))).isInstanceOf(ApiError.InvalidRequest.class);
+                .isInstanceOf(RequestError.InvalidRequest.class);
+        assertThat(errorOf(join("a", matching("(")))).isInstanceOf(RequestError.InvalidRequest.class);
+        assertThat(errorOf(join("a", matching("((a{1000}){1000}){1000}")))).isInstanceOf(RequestError.InvalidRequest.class);
         assertThat(errorOf(join(
                         "a",
                         new MemberSettings(new TreeSet<>(), "", "", "", "best", SESSION, REBALANCE, Optional.empty()))))
-                .isInstanceOf(ApiError.InvalidRequest.class);
+                .isInstanceOf(RequestError.InvalidRequest.class);
 
         join("a", of("t"));
-        assertThat(errorOf(commit("a", 0, 0, 5, false))).isInstanceOf(ApiError.FencedMemberEpoch.class);
-        assertThat(errorOf(commit("", 0, 0, 5, false))).isEqualTo(new ApiError.GroupNotEmpty(G, 1));
-        assertThat(errorOf(handle(GroupFixtures.delete(G)))).isEqualTo(new ApiError.GroupNotEmpty(G, 1));
+        assertThat(errorOf(commit("a", 0, 0, 5, false))).isInstanceOf(GroupError.FencedMemberEpoch.class);
+        assertThat(errorOf(commit("", 0, 0, 5, false))).isEqualTo(new GroupError.GroupNotEmpty(G, 1));
+        assertThat(errorOf(handle(GroupFixtures.delete(G)))).isEqualTo(new GroupError.GroupNotEmpty(G, 1));
         for (String other : List.of("b", "c", "d", "e")) {
             join(other, of("t"));
         }
-        assertThat(errorOf(join("f", of("t")))).isEqualTo(new ApiError.GroupFull(G, 5));
+        assertThat(errorOf(join("f", of("t")))).isEqualTo(new GroupError.GroupFull(G, 5));
     }
 
     @Test
@@ -176,9 +178,9 @@ class GroupStateMachineTest {
         for (String group : List.of("a", "b", "c")) {
             handle(joinOf(group));
         }
-        assertThat(errorOf(handle(joinOf("d")))).isEqualTo(new ApiError.TooManyGroups("d", 3));
+        assertThat(errorOf(handle(joinOf("d")))).isEqualTo(new GroupError.TooManyGroups("d", 3));
         assertThat(errorOf(handle(GroupFixtures.commit("d", "", 0, List.of(), false))))
-                .isEqualTo(new ApiError.TooManyGroups("d", 3));
+                .isEqualTo(new GroupError.TooManyGroups("d", 3));
         assertThat(handle(GroupFixtures.heartbeat("a", "n", 0, Optional.of(of("t")), Set.of())))
                 .matches(GroupReply::hasAssigned);
         handle(GroupFixtures.leave("b", "m", false));
@@ -198,7 +200,7 @@ class GroupStateMachineTest {
         heartbeat("a", second.getMemberEpoch(), GroupFixtures.assignment(second));
 
         assertThat(errorOf(heartbeat("a", first.getMemberEpoch(), GroupFixtures.assignment(first))))
-                .isInstanceOf(ApiError.FencedMemberEpoch.class);
+                .isInstanceOf(GroupError.FencedMemberEpoch.class);
     }
 
     @Test
@@ -215,7 +217,7 @@ class GroupStateMachineTest {
                 .orElseThrow()
                 .partition();
         assertThat(GroupFixtures.errorOf(outcome(commit("b", b.getMemberEpoch(), moving, 1, false))))
-                .contains(new ApiError.PartitionNotOwned(G, "b", "t", moving));
+                .contains(new GroupError.PartitionNotOwned(G, "b", "t", moving));
         // Allowed before the release, and with the old epoch for a partition that it still owns.
         assertThat(GroupFixtures.offsetOf(outcome(commit("a", half.getMemberEpoch(), moving, 6, false))))
                 .contains(6L);
@@ -252,7 +254,7 @@ class GroupStateMachineTest {
     void duplicateInstanceIdIsRejected() {
         join("a", instance("i"));
 
-        assertThat(errorOf(join("b", instance("i")))).isEqualTo(new ApiError.InstanceIdInUse(G, "i", "a"));
+        assertThat(errorOf(join("b", instance("i")))).isEqualTo(new GroupError.InstanceIdInUse(G, "i", "a"));
         advance(SESSION);
         assertThat(GroupFixtures.assignment(assigned(join("b", instance("i"))))).hasSize(4);
     }
@@ -270,7 +272,7 @@ class GroupStateMachineTest {
         assertThat(assigned(heartbeat("o", half.getMemberEpoch(), GroupFixtures.assignment(half)))
                         .getMemberEpoch())
                 .isEqualTo(half.getMemberEpoch());
-        assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), List.of()))).isInstanceOf(ApiError.UnknownMember.class);
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), List.of()))).isInstanceOf(GroupError.UnknownMember.class);
         HeartbeatResponse rejoined = assigned(join("a2", instance("i")));
 
         assertThat(GroupFixtures.assignment(rejoined)).isEqualTo(GroupFixtures.assignment(a));
@@ -304,8 +306,8 @@ class GroupStateMachineTest {
         advance(1);
 
         assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
-                .isEqualTo(new ApiError.UnknownMember(G, "a"));
-        assertThat(errorOf(commit("a", a.getMemberEpoch(), 0, 1, false))).isEqualTo(new ApiError.UnknownMember(G, "a"));
+                .isEqualTo(new GroupError.UnknownMember(G, "a"));
+        assertThat(errorOf(commit("a", a.getMemberEpoch(), 0, 1, false))).isEqualTo(new GroupError.UnknownMember(G, "a"));
         assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch(), GroupFixtures.assignment(b)))))
                 .hasSize(4);
     }
@@ -370,7 +372,7 @@ class GroupStateMachineTest {
         join("a", of("t"));
 
         assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
-                .isInstanceOf(ApiError.FencedMemberEpoch.class);
+                .isInstanceOf(GroupError.FencedMemberEpoch.class);
     }
 
     @Test
@@ -454,9 +456,9 @@ class GroupStateMachineTest {
         long epoch = assigned(join("a", of("t"))).getMemberEpoch();
 
         assertThat(errorOf(handle(GroupFixtures.fetchOffsets(G, "a", epoch + 1))))
-                .isInstanceOf(ApiError.CoordinatorUnavailable.class);
-        assertThat(errorOf(heartbeat("a", epoch + 1, List.of()))).isInstanceOf(ApiError.CoordinatorUnavailable.class);
-        assertThat(errorOf(commit("a", epoch + 1, 0, 5, false))).isInstanceOf(ApiError.CoordinatorUnavailable.class);
+                .isInstanceOf(RequestError.CoordinatorUnavailable.class);
+        assertThat(errorOf(heartbeat("a", epoch + 1, List.of()))).isInstanceOf(RequestError.CoordinatorUnavailable.class);
+        assertThat(errorOf(commit("a", epoch + 1, 0, 5, false))).isInstanceOf(RequestError.CoordinatorUnavailable.class);
     }
 
     /** The member may never receive the response, and would keep processing according to the old timeouts. */

@@ -6,6 +6,8 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.HeartbeatResponse;
@@ -131,12 +133,12 @@ class KafkaConsumerMembershipTest {
         machine = load();
 
         assertThat(errorOf(report("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
-                .isInstanceOf(ApiError.FencedMemberEpoch.class);
+                .isInstanceOf(GroupError.FencedMemberEpoch.class);
         assertThat(assigned(report("a", a.getMemberEpoch(), GroupFixtures.assignment(half))))
                 .isEqualTo(lost);
         assertUnchanged(heartbeat("a", lost.getMemberEpoch()));
-        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isInstanceOf(ApiError.FencedMemberEpoch.class);
-        assertThat(errorOf(heartbeat("a", lost.getMemberEpoch() + 1))).isInstanceOf(ApiError.FencedMemberEpoch.class);
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isInstanceOf(GroupError.FencedMemberEpoch.class);
+        assertThat(errorOf(heartbeat("a", lost.getMemberEpoch() + 1))).isInstanceOf(GroupError.FencedMemberEpoch.class);
     }
 
     @Test
@@ -149,13 +151,13 @@ class KafkaConsumerMembershipTest {
                 .hasSize(1);
         advance(1);
 
-        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isEqualTo(new ApiError.UnknownMember(G, "a"));
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isEqualTo(new GroupError.UnknownMember(G, "a"));
         assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch()))))
                 .hasSize(2);
         assertThat(GroupFixtures.assignment(join("a"))).isEmpty();
         assertThat(errorOf(commit(
                         "a", a.getMemberEpoch(), GroupFixtures.assignment(a).get(0))))
-                .isInstanceOf(ApiError.FencedMemberEpoch.class);
+                .isInstanceOf(GroupError.FencedMemberEpoch.class);
     }
 
     /** The join may be a delayed duplicate, while the member still processes its partitions. */
@@ -176,7 +178,7 @@ class KafkaConsumerMembershipTest {
         HeartbeatResponse half = assigned(heartbeat("a", first.getMemberEpoch()));
         report("a", first.getMemberEpoch(), GroupFixtures.assignment(half));
         b = assigned(heartbeat("b", b.getMemberEpoch()));
-        assertThat(errorOf(send("a2", 0, "i", Optional.empty()))).isEqualTo(new ApiError.InstanceIdInUse(G, "i", "a"));
+        assertThat(errorOf(send("a2", 0, "i", Optional.empty()))).isEqualTo(new GroupError.InstanceIdInUse(G, "i", "a"));
 
         handle(GroupFixtures.leave(G, "a", true));
         assertUnchanged(heartbeat("b", b.getMemberEpoch()));
@@ -184,7 +186,7 @@ class KafkaConsumerMembershipTest {
                 .isEqualTo(GroupFixtures.assignment(half));
         assertUnchanged(heartbeat("b", b.getMemberEpoch()));
         assertThat(errorOf(send("a", first.getMemberEpoch(), "i", Optional.empty())))
-                .isEqualTo(new ApiError.InstanceIdInUse(G, "i", "a2"));
+                .isEqualTo(new GroupError.InstanceIdInUse(G, "i", "a2"));
     }
 
     @Test
@@ -197,9 +199,9 @@ class KafkaConsumerMembershipTest {
         long epoch = assigned(report("a", a.getMemberEpoch(), kept)).getMemberEpoch();
 
         assertThat(commit("a", a.getMemberEpoch(), kept.get(0))).matches(GroupReply::hasOffsetsCommitted);
-        assertThat(errorOf(commit("a", a.getMemberEpoch(), moved))).isInstanceOf(ApiError.FencedMemberEpoch.class);
+        assertThat(errorOf(commit("a", a.getMemberEpoch(), moved))).isInstanceOf(GroupError.FencedMemberEpoch.class);
         assertThat(errorOf(handle(GroupFixtures.fetchOffsets(G, "a", a.getMemberEpoch()))))
-                .isInstanceOf(ApiError.FencedMemberEpoch.class);
+                .isInstanceOf(GroupError.FencedMemberEpoch.class);
         assertThat(handle(GroupFixtures.fetchOffsets(G, "a", epoch))).matches(GroupReply::hasOffsets);
     }
 
@@ -221,9 +223,9 @@ class KafkaConsumerMembershipTest {
         log.apply(GroupRecords.damaged(G));
         machine = load(); // from the records of a checkpoint
 
-        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isInstanceOf(ApiError.CoordinatorUnavailable.class);
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isInstanceOf(RequestError.CoordinatorUnavailable.class);
         assertThat(errorOf(handle(GroupFixtures.fetchOffsets(G, "", 0))))
-                .isInstanceOf(ApiError.CoordinatorUnavailable.class);
+                .isInstanceOf(RequestError.CoordinatorUnavailable.class);
         assertThat(handle(GroupFixtures.fetchOffsets("other", "", 0))).matches(GroupReply::hasOffsets);
         assertThat(handle(GroupFixtures.describe(G))).matches(GroupReply::hasDescribed);
 

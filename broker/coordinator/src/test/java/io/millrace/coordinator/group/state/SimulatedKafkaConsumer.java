@@ -4,7 +4,7 @@ import static io.millrace.coordinator.group.state.SimulatedMembers.GROUP;
 
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
 import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Optional;
@@ -128,9 +128,9 @@ final class SimulatedKafkaConsumer extends SimulatedConsumer {
                         group.now() + random.nextInt(group.chance(10) ? 2 * SimulatedMembers.REBALANCE : 1_500);
             }
         } else if (reply.hasRejected()) {
-            if (CommonMessages.decode(reply.getRejected()) instanceof ApiError.InstanceIdInUse && epoch > 0) {
+            if (CommonMessages.decode(reply.getRejected()) instanceof GroupError.InstanceIdInUse && epoch > 0) {
                 alive = false;
-            } else if (List.of(ApiError.UnknownMember.class, ApiError.FencedMemberEpoch.class)
+            } else if (List.of(GroupError.UnknownMember.class, GroupError.FencedMemberEpoch.class)
                     .contains(CommonMessages.decode(reply.getRejected()).getClass())) {
                 epoch = 0;
                 target = Set.of();

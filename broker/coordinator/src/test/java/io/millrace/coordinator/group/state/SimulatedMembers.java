@@ -6,7 +6,7 @@ import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.KeyedRecord;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.GroupState;
 import java.util.ArrayList;
@@ -431,8 +431,8 @@ final class SimulatedMembers {
                     heartbeat();
                 }
             } else if (reply.hasRejected() && number == lastHeartbeat) {
-                if (CommonMessages.decode(reply.getRejected()) instanceof ApiError.UnknownMember
-                        || CommonMessages.decode(reply.getRejected()) instanceof ApiError.FencedMemberEpoch) {
+                if (CommonMessages.decode(reply.getRejected()) instanceof GroupError.UnknownMember
+                        || CommonMessages.decode(reply.getRejected()) instanceof GroupError.FencedMemberEpoch) {
                     join();
                 }
             }

@@ -7,6 +7,8 @@ import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collections;
@@ -98,11 +100,11 @@ class TransactionalOffsetsTest {
     void markerRejectsLateOffsetsWithoutAGroupUntilItExpires() {
         end(1, 1, false);
         assertThat(log.groups()).isEmpty();
-        assertRejected(add(1, 1, 5), ApiError.InvalidTransactionState.class);
+        assertRejected(add(1, 1, 5), TransactionError.InvalidTransactionState.class);
         add(1, 2, 5);
         end(1, 2, true);
         handle(GroupFixtures.delete(G));
-        assertRejected(add(1, 2, 5), ApiError.InvalidTransactionState.class);
+        assertRejected(add(1, 2, 5), TransactionError.InvalidTransactionState.class);
 
         GroupStateMachine machine = load();
         assertThat(machine.nextDeadlineMillis()).hasValue(TransactionalOffsets.MARKER_RETENTION_MILLIS);
@@ -151,8 +153,8 @@ class TransactionalOffsetsTest {
     @Test
     void pendingOffsetsBlockDeletionResetAndExpiry() {
         add(1, 1, 5);
-        assertRejected(handle(GroupFixtures.delete(G)), ApiError.UnstableOffsets.class);
-        assertRejected(handle(commit("", 0, 0, true)), ApiError.UnstableOffsets.class);
+        assertRejected(handle(GroupFixtures.delete(G)), GroupError.UnstableOffsets.class);
+        assertRejected(handle(commit("", 0, 0, true)), GroupError.UnstableOffsets.class);
         load().expire(2 * WEEK).records().forEach(log::apply);
         assertThat(log.groups()).containsKey(G);
     }
@@ -181,11 +183,11 @@ class TransactionalOffsetsTest {
         var settings = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", 9_000, 9_000, Optional.empty());
         handle(GroupFixtures.heartbeat(G, "a", 0, Optional.of(settings), Set.of()));
 
-        assertRejected(handle(stranger), ApiError.UnknownMember.class);
-        assertRejected(addMillrace(commit("", 0, 5, false)), ApiError.GroupNotEmpty.class);
+        assertRejected(handle(stranger), GroupError.UnknownMember.class);
+        assertRejected(addMillrace(commit("", 0, 5, false)), GroupError.GroupNotEmpty.class);
         assertRejected(
                 addMillrace(GroupFixtures.commit(G, "a", 1, positions(3, ""), false)),
-                ApiError.PartitionNotOwned.class);
+                GroupError.PartitionNotOwned.class);
         assertOffsets(true);
         assertThat(addMillrace(commit("a", 1, 5, false))).matches(GroupReply::hasOffsetsCommitted);
         assertThat(add(2, 1, 5)).matches(GroupReply::hasOffsetsCommitted);
@@ -197,7 +199,7 @@ class TransactionalOffsetsTest {
         assertThat(addMillrace(large)).matches(GroupReply::hasOffsetsCommitted);
         assertRejected(
                 handle(GroupFixtures.transactionalCommit(large, Optional.empty(), 2, 1, false)),
-                ApiError.TransactionLimitReached.class);
+                TransactionError.TransactionLimitReached.class);
     }
 
     private static List<GroupCommand.PartitionOffset> positions(int count, String metadata) {

@@ -14,7 +14,7 @@ import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.DeliveryError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.v1.Route;
 import java.util.Collections;
@@ -52,7 +52,7 @@ class RouteStateMachineTest {
 
         assertThat(error(create("more", 1, 2))).contains("100 routes");
         assertThat(create("r0", 1, 2)).matches(RouteReply::hasChanged);
-        assertThat(create("r0", 1, 3)).isEqualTo(RouteStateMachine.rejected(new ApiError.RouteAlreadyExists("r0")));
+        assertThat(create("r0", 1, 3)).isEqualTo(RouteStateMachine.rejected(new DeliveryError.RouteAlreadyExists("r0")));
     }
 
     @Test

@@ -17,6 +17,7 @@ import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
 import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.SchemaConfig.Mode;
 import io.millrace.protocol.v1.SubjectVersion;
@@ -268,7 +269,7 @@ class SchemaStateMachineTest {
         SchemaReply reply = send(command);
         if (reply.hasRejected()) {
             ApiError error = CommonMessages.decode(reply.getRejected());
-            return error instanceof ApiError.SchemaError refusal
+            return error instanceof RecordError.SchemaError refusal
                     ? String.valueOf(refusal.code())
                     : error.reason().name();
         }

@@ -24,8 +24,9 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.share.ShareCoordinator;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ShareGroupPartition;
@@ -209,7 +210,7 @@ class ShareStateMachineTest {
         join(Map.of("max.retries", "1"));
         acquire("a", 1);
         assertThat(acquire("b", 1)).isEmpty();
-        assertThat(send(ShareCommands.delete("g"))).isEqualTo(rejected(new ApiError.GroupNotEmpty("g", 1)));
+        assertThat(send(ShareCommands.delete("g"))).isEqualTo(rejected(new GroupError.GroupNotEmpty("g", 1)));
         completions.clear();
         send(ShareCommands.leave("g", "a"));
         assertThat(completions).isNotEmpty();
@@ -459,7 +460,7 @@ class ShareStateMachineTest {
         failOver();
         ShareReply early = reset(1, Map.of(0, 0L));
         assertThat(early).matches(ShareReply::hasRejected);
-        assertThat(CommonMessages.decode(early.getRejected())).isInstanceOf(ApiError.CoordinatorUnavailable.class);
+        assertThat(CommonMessages.decode(early.getRejected())).isInstanceOf(RequestError.CoordinatorUnavailable.class);
         advance(15_000);
         failOver();
         assertThat(reset(1, Map.of(0, 0L))).matches(ShareReply::hasWasReset);

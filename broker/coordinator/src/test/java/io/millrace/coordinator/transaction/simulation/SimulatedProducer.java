@@ -17,7 +17,7 @@ import io.millrace.coordinator.simulation.SimulatedNetwork;
 import io.millrace.coordinator.simulation.SimulatedNetwork.Delivery;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatch;
@@ -107,7 +107,7 @@ final class SimulatedProducer {
                     if (reply != null && reply.hasProducerIdNeeded()) {
                         ask(delivery, command, cluster.nextProducerId(), next);
                     } else if (reply == null
-                            || (reply.hasRejected() && errorOf(reply) instanceof ApiError.ConcurrentTransactions)) {
+                            || (reply.hasRejected() && errorOf(reply) instanceof TransactionError.ConcurrentTransactions)) {
                         ask(delivery, command, NO_SPARE, next);
                     } else {
                         next.accept(reply);
@@ -346,7 +346,7 @@ final class SimulatedProducer {
                 } else {
                     stop();
                 }
-            } else if (commit && errorOf(reply) instanceof ApiError.TransactionAborted) {
+            } else if (commit && errorOf(reply) instanceof TransactionError.TransactionAborted) {
                 end(false);
             } else {
                 init(Optional.of(producer)); // the outcome is unknown, so the position is read again

@@ -33,7 +33,9 @@ import io.millrace.coordinator.transaction.state.TransactionEffect.GroupMarker;
 import io.millrace.coordinator.transaction.state.TransactionEffect.PartitionMarker;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiError.TransactionAborted.Cause;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
+import io.millrace.node.error.TransactionError.TransactionAborted.Cause;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.TransactionDescription;
@@ -61,8 +63,8 @@ class TransactionStateMachineTest {
     private static final Participants A = Participants.ofPartition(KEY);
     private static final Participants B = Participants.ofPartition(new PartitionKey(5, 1));
     private static final Participants G = Participants.ofGroup("g");
-    private static final TransactionReply FENCED = rejected(new ApiError.TransactionFenced(ID));
-    private static final TransactionReply CONCURRENT = rejected(new ApiError.ConcurrentTransactions(ID));
+    private static final TransactionReply FENCED = rejected(new TransactionError.TransactionFenced(ID));
+    private static final TransactionReply CONCURRENT = rejected(new TransactionError.ConcurrentTransactions(ID));
     private static final TransactionReply NEEDS_ID =
             TransactionReply.newBuilder().setProducerIdNeeded(true).build();
 
@@ -198,7 +200,7 @@ class TransactionStateMachineTest {
     }
 
     private static TransactionReply aborted(Cause cause) {
-        return rejected(new ApiError.TransactionAborted(ID, cause));
+        return rejected(new TransactionError.TransactionAborted(ID, cause));
     }
 
     private static TransactionEffect marker(int epoch, long number, boolean commit) {
@@ -346,9 +348,9 @@ class TransactionStateMachineTest {
         writeMarkers();
         add(1, A);
 
-        assertRejected(add(0, B), ApiError.InvalidTransactionState.class);
+        assertRejected(add(0, B), TransactionError.InvalidTransactionState.class);
         assertThat(end(0, true)).isEqualTo(next(1));
-        assertRejected(end(0, false), ApiError.InvalidTransactionState.class);
+        assertRejected(end(0, false), TransactionError.InvalidTransactionState.class);
         assertThat(initFrom(0)).isEqualTo(FENCED);
         assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_ONGOING);
         assertThat(participants()).isEqualTo(A);
@@ -468,18 +470,18 @@ class TransactionStateMachineTest {
     @Test
     void olderProducerKeepsItsEpochAndMustAddItsPartitions() {
         init();
-        assertRejected(endV1(0, true), ApiError.InvalidTransactionState.class);
-        assertRejected(verify(0, A), ApiError.InvalidTransactionState.class);
+        assertRejected(endV1(0, true), TransactionError.InvalidTransactionState.class);
+        assertRejected(verify(0, A), TransactionError.InvalidTransactionState.class);
         add(0, A);
         assertThat(verify(0, A)).isEqualTo(added(1));
-        assertRejected(verify(0, B), ApiError.InvalidTransactionState.class);
+        assertRejected(verify(0, B), TransactionError.InvalidTransactionState.class);
 
         assertThat(endV1(0, true)).isEqualTo(next(0));
         assertThat(endV1(0, true)).isEqualTo(next(0));
         assertThat(markers).containsExactly(marker(0, 1, true));
-        assertRejected(verify(0, A), ApiError.InvalidTransactionState.class);
+        assertRejected(verify(0, A), TransactionError.InvalidTransactionState.class);
         writeMarkers();
-        assertRejected(endV1(0, false), ApiError.InvalidTransactionState.class);
+        assertRejected(endV1(0, false), TransactionError.InvalidTransactionState.class);
 
         assertThat(add(0, A)).isEqualTo(added(2));
         assertThat(endV1(0, false)).isEqualTo(next(0));
@@ -516,7 +518,7 @@ class TransactionStateMachineTest {
     @Test
     void operatorAbortsOnlyAnOpenTransaction() {
         TransactionCommand abort = forceAbortCommand(ID, NO_SPARE);
-        assertRejected(send(abort), ApiError.UnknownTransactionalId.class);
+        assertRejected(send(abort), TransactionError.UnknownTransactionalId.class);
         open();
         send(abort);
         assertThat(markers).containsExactly(marker(1, 1, false));
@@ -527,7 +529,7 @@ class TransactionStateMachineTest {
 
         add(1, A);
         end(1, true);
-        assertRejected(send(abort), ApiError.InvalidTransactionState.class);
+        assertRejected(send(abort), TransactionError.InvalidTransactionState.class);
         assertThat(markers).containsExactly(marker(2, 2, true));
     }
 
@@ -595,7 +597,7 @@ class TransactionStateMachineTest {
         assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT);
         advance(1);
 
-        assertThat(List.of(end(0, true), add(1, A))).containsOnly(rejected(new ApiError.UnknownTransactionalId(ID)));
+        assertThat(List.of(end(0, true), add(1, A))).containsOnly(rejected(new TransactionError.UnknownTransactionalId(ID)));
         assertThat(machine.nextDeadlineMillis()).isEmpty();
         assertThat(initFrom(1)).isEqualTo(NEEDS_ID);
     }
@@ -605,8 +607,8 @@ class TransactionStateMachineTest {
         open();
         add(0, B.plus(G));
         assertRejected(
-                add(0, Participants.ofPartition(new PartitionKey(6, 0))), ApiError.TransactionLimitReached.class);
-        assertRejected(add(0, Participants.ofGroup("h")), ApiError.TransactionLimitReached.class);
+                add(0, Participants.ofPartition(new PartitionKey(6, 0))), TransactionError.TransactionLimitReached.class);
+        assertRejected(add(0, Participants.ofGroup("h")), TransactionError.TransactionLimitReached.class);
         assertThat(participants()).isEqualTo(A.plus(B).plus(G));
 
         // The ids bypass the log, which keeps the check of checkpoints short.
@@ -617,7 +619,7 @@ class TransactionStateMachineTest {
         }
         assertRejected(
                 full.handle(initCommand(ID, TIMEOUT, Optional.empty(), 1), 0).reply(),
-                ApiError.CoordinatorUnavailable.class);
+                RequestError.CoordinatorUnavailable.class);
         var first = full.handle(listIdsCommand(""), 0).reply().getListed();
         var second = full.handle(listIdsCommand("id299"), 0).reply().getListed();
         assertThat(first.getTransactionsList())
@@ -640,7 +642,7 @@ class TransactionStateMachineTest {
         failOver(0);
         advance(2 * EXPIRATION);
         for (TransactionReply reply : List.of(init(), add(0, A), end(0, true))) {
-            assertRejected(reply, ApiError.CoordinatorUnavailable.class);
+            assertRejected(reply, RequestError.CoordinatorUnavailable.class);
         }
         assertThat(markers).isEmpty();
 
@@ -698,7 +700,7 @@ class TransactionStateMachineTest {
 
     @Test
     void unknownCommandIsRejected() {
-        assertRejected(send(TransactionCommand.getDefaultInstance()), ApiError.InvalidRequest.class);
+        assertRejected(send(TransactionCommand.getDefaultInstance()), RequestError.InvalidRequest.class);
     }
 
     @Test

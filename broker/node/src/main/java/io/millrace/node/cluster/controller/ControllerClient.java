@@ -19,6 +19,10 @@ import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TopicError;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -49,7 +53,7 @@ public final class ControllerClient {
     /** The limit on this broker's requests, well below the 1,000 that the controller queues for all brokers. */
     static final int REQUESTS_MAX = 256;
 
-    private static final ApiError BUSY = new ApiError.ControllerUnavailable(
+    private static final ApiError BUSY = new ClusterError.ControllerUnavailable(
             "the caller has used its fair share of the " + REQUESTS_MAX + " controller_requests; retry later");
 
     private final WorkBacklog inFlight = new WorkBacklog("controller_requests", REQUESTS_MAX);
@@ -299,12 +303,12 @@ public final class ControllerClient {
 
     private static ApiError securityError(SecurityRejection reason, String user) {
         return switch (reason) {
-            case UNKNOWN_USER -> new ApiError.UnknownUser(user);
-            case USER_EXISTS -> new ApiError.UserAlreadyExists(user);
-            case LAST_SUPER_USER -> new ApiError.LastSuperUser(user);
-            case SUPER_USER_REQUIRED -> new ApiError.SuperUserRequired();
+            case UNKNOWN_USER -> new SecurityError.UnknownUser(user);
+            case USER_EXISTS -> new SecurityError.UserAlreadyExists(user);
+            case LAST_SUPER_USER -> new SecurityError.LastSuperUser(user);
+            case SUPER_USER_REQUIRED -> new SecurityError.SuperUserRequired();
             case TOO_MANY_USERS, TOO_MANY_ACLS, TOO_MANY_REVOCATIONS, TOO_MANY_QUOTAS ->
-                new ApiError.InvalidRequest("request", reason.text());
+                new RequestError.InvalidRequest("request", reason.text());
         };
     }
 
@@ -316,7 +320,7 @@ public final class ControllerClient {
                     if (reply instanceof ControllerReply.Description description) {
                         return description;
                     }
-                    throw new ApiError.ControllerUnavailable("the controller is not responding").asException();
+                    throw new ClusterError.ControllerUnavailable("the controller is not responding").asException();
                 });
     }
 
@@ -499,7 +503,7 @@ public final class ControllerClient {
     }
 
     private static ApiException outcomeUnknown(String topic, String problem) {
-        return new ApiError.OutcomeUnknown(topic, OptionalInt.empty(), problem).asException();
+        return new RequestError.OutcomeUnknown(topic, OptionalInt.empty(), problem).asException();
     }
 
     /**
@@ -521,38 +525,38 @@ public final class ControllerClient {
      */
     static ApiError toApiError(String topic, ControllerReply reply) {
         if (reply instanceof ControllerReply.InvalidTopicName r) {
-            return new ApiError.InvalidTopicName(r.name(), r.problem());
+            return new TopicError.InvalidTopicName(r.name(), r.problem());
         } else if (reply instanceof ControllerReply.InvalidPartitions r) {
-            return new ApiError.InvalidPartitions(r.partitions(), r.limit());
+            return new TopicError.InvalidPartitions(r.partitions(), r.limit());
         } else if (reply instanceof ControllerReply.InvalidReplicationFactor r) {
             return r.replicationFactor() > r.brokers()
-                    ? new ApiError.TooFewBrokers(r.replicationFactor(), r.brokers())
-                    : new ApiError.InvalidReplicationFactor(r.replicationFactor(), r.brokers());
+                    ? new TopicError.TooFewBrokers(r.replicationFactor(), r.brokers())
+                    : new TopicError.InvalidReplicationFactor(r.replicationFactor(), r.brokers());
         } else if (reply instanceof ControllerReply.InvalidTopicSettings r) {
-            return new ApiError.InvalidRequest("settings", r.problem());
+            return new RequestError.InvalidRequest("settings", r.problem());
         } else if (reply instanceof ControllerReply.InvalidAssignment r) {
-            return new ApiError.InvalidRequest("assignment", r.problem());
+            return new RequestError.InvalidRequest("assignment", r.problem());
         } else if (reply instanceof ControllerReply.TopicExists r) {
-            return new ApiError.TopicAlreadyExists(r.name());
+            return new TopicError.TopicAlreadyExists(r.name());
         } else if (reply instanceof ControllerReply.UnknownTopic r) {
-            return new ApiError.UnknownTopic(r.name());
+            return new TopicError.UnknownTopic(r.name());
         } else if (reply instanceof ControllerReply.UnknownPartition r) {
-            return new ApiError.UnknownPartition(r.topic(), r.partition(), r.partitions());
+            return new TopicError.UnknownPartition(r.topic(), r.partition(), r.partitions());
         } else if (reply instanceof ControllerReply.UnknownBroker r) {
-            return new ApiError.UnknownBroker(r.brokerId());
+            return new ClusterError.UnknownBroker(r.brokerId());
         } else if (reply instanceof ControllerReply.Rejected r) {
-            return new ApiError.ReassignmentRefused(r.problem());
+            return new ClusterError.ReassignmentRefused(r.problem());
         } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
-            return new ApiError.VoterChangeRefused(r.problem());
+            return new ClusterError.VoterChangeRefused(r.problem());
         } else if (reply instanceof ControllerReply.Unavailable r) {
-            return new ApiError.ControllerUnavailable(r.problem());
+            return new ClusterError.ControllerUnavailable(r.problem());
         } else if (reply instanceof ControllerReply.OutcomeUnknown) {
-            return new ApiError.OutcomeUnknown(
+            return new RequestError.OutcomeUnknown(
                     topic, OptionalInt.empty(), "the controller lost its quorum before the change was committed");
         } else if (reply instanceof ControllerReply.InvalidBrokerSettings r) {
-            return new ApiError.InvalidRequest("settings", r.problem());
+            return new RequestError.InvalidRequest("settings", r.problem());
         } else if (reply instanceof ControllerReply.InvalidRequest r) {
-            return new ApiError.InvalidRequest("request", r.problem());
+            return new RequestError.InvalidRequest("request", r.problem());
         }
         throw new IllegalStateException("unexpected reply: " + reply);
     }

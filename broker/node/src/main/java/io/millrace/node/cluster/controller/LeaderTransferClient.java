@@ -7,6 +7,9 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.TransferFailure;
 import java.time.Duration;
 import java.util.Optional;
@@ -32,7 +35,7 @@ public final class LeaderTransferClient {
         return ask(
                         replyTo -> new ControllerCommand.TransferLeader(topic, partition, broker, replyTo),
                         timeout,
-                        new ApiError.OutcomeUnknown(
+                        new RequestError.OutcomeUnknown(
                                 topic, OptionalInt.of(partition), "the controller did not respond in time"))
                 .thenAccept(reply -> {
                     if (!(reply instanceof ControllerReply.LeaderTransferred)) {
@@ -49,7 +52,7 @@ public final class LeaderTransferClient {
         return ask(
                         replyTo -> new ControllerCommand.RebalanceLeaders(dryRun, replyTo),
                         timeout,
-                        new ApiError.ControllerUnavailable("the controller is not responding"))
+                        new ClusterError.ControllerUnavailable("the controller is not responding"))
                 .thenApply(reply -> {
                     if (reply instanceof ControllerReply.LeadersPlanned planned) {
                         return planned;
@@ -72,13 +75,13 @@ public final class LeaderTransferClient {
 
     private static ApiError toApiError(ControllerReply reply) {
         if (reply instanceof ControllerReply.LeaderNotTransferred r && r.reason() == TransferFailure.NO_LEADER) {
-            return new ApiError.NoLeader(r.topic(), r.partition(), OptionalInt.empty(), Optional.empty());
+            return new PartitionError.NoLeader(r.topic(), r.partition(), OptionalInt.empty(), Optional.empty());
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r
                 && r.reason() == TransferFailure.NO_RESPONSE) {
-            return new ApiError.OutcomeUnknown(
+            return new RequestError.OutcomeUnknown(
                     r.topic(), OptionalInt.of(r.partition()), r.reason().text());
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
-            return new ApiError.LeaderNotTransferred(r.topic(), r.partition(), r.brokerId(), r.reason());
+            return new ClusterError.LeaderNotTransferred(r.topic(), r.partition(), r.brokerId(), r.reason());
         }
         return ControllerClient.toApiError(ControllerClient.NO_TOPIC, reply);
     }

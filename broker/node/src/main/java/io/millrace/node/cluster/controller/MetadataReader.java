@@ -7,7 +7,7 @@ import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.message.ReadOutcome;
 import java.util.concurrent.CompletableFuture;
@@ -31,7 +31,7 @@ public final class MetadataReader {
         CompletableFuture<ClusterMetadata> result = new CompletableFuture<>();
         requestIndex(result);
         return result.orTimeout(timeoutMillis, TimeUnit.MILLISECONDS).exceptionally(thrown -> {
-            throw new ApiError.ControllerUnavailable("no majority of the metadata quorum could be reached in time")
+            throw new ClusterError.ControllerUnavailable("no majority of the metadata quorum could be reached in time")
                     .asException();
         });
     }

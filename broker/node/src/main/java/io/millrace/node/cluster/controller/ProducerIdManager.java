@@ -8,8 +8,8 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
 import io.millrace.partition.routing.ReplicaMessage;
 import java.time.Duration;
 import java.util.OptionalLong;
@@ -123,7 +123,7 @@ public final class ProducerIdManager {
                         return new Block(ids.firstId(), ids.count());
                     }
                     // A retry is safe whatever the outcome was. At worst it wastes a block.
-                    throw new ApiError.ControllerUnavailable("the metadata quorum did not allocate producer ids")
+                    throw new ClusterError.ControllerUnavailable("the metadata quorum did not allocate producer ids")
                             .asException();
                 });
     }

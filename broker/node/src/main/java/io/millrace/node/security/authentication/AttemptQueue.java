@@ -1,6 +1,6 @@
 package io.millrace.node.security.authentication;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import java.net.InetAddress;
 import java.util.ArrayDeque;
@@ -59,7 +59,7 @@ final class AttemptQueue {
             Queue<Attempt> queue = bySource.getOrDefault(source, new ArrayDeque<>());
             isFirst = queue.isEmpty();
             if (queue.size() >= ATTEMPTS_PER_SOURCE_MAX || (isFirst ? bySource : byKey).size() >= SOURCES_MAX) {
-                throw new ApiError.AuthenticationUnavailable("too many attempts are waiting").asException();
+                throw new SecurityError.AuthenticationUnavailable("too many attempts are waiting").asException();
             }
             queue.add(attempt);
             bySource.put(source, queue);

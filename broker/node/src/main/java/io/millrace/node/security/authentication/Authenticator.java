@@ -1,6 +1,6 @@
 package io.millrace.node.security.authentication;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.ScramMechanism;
 import java.net.InetSocketAddress;
@@ -43,7 +43,7 @@ public interface Authenticator {
      * @throws io.millrace.node.error.ApiException BROKER_NOT_READY, or SECURITY_DISABLED if there are no users
      */
     default ScramChallenge startScram(ScramMechanism mechanism, String user, InetSocketAddress client) {
-        throw new ApiError.SecurityDisabled().asException();
+        throw new SecurityError.SecurityDisabled().asException();
     }
 
     /** Admits a client of a PLAINTEXT listener. The stage fails with BROKER_NOT_READY until the ACLs are known. */
@@ -53,7 +53,7 @@ public interface Authenticator {
 
     /** Reports a client whose kind of credentials its listener does not accept. The stage fails. */
     default CompletionStage<Session> refuse(String problem, InetSocketAddress client) {
-        return CompletableFuture.failedFuture(new ApiError.NotAuthenticated(problem).asException());
+        return CompletableFuture.failedFuture(new SecurityError.NotAuthenticated(problem).asException());
     }
 
     /** Returns whether security is on. */

@@ -1,6 +1,6 @@
 package io.millrace.node.security.authentication;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.util.function.BooleanSupplier;
@@ -20,10 +20,10 @@ record CertificateSession(
     @Override
     public void checkValid() {
         if (wallClockMillis.getAsLong() > notAfterMillis) {
-            throw new ApiError.SessionExpired("the client certificate has expired").asException();
+            throw new SecurityError.SessionExpired("the client certificate has expired").asException();
         }
         if (isRevoked.getAsBoolean()) {
-            throw new ApiError.SessionExpired("the client certificate is revoked").asException();
+            throw new SecurityError.SessionExpired("the client certificate is revoked").asException();
         }
     }
 }

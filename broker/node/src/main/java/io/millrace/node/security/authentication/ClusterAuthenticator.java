@@ -2,8 +2,9 @@ package io.millrace.node.security.authentication;
 
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.node.config.SecuritySettings;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.protocol.security.CertificateId;
@@ -161,7 +162,7 @@ public final class ClusterAuthenticator implements Authenticator {
     private void requireUsers() {
         sources.requireMetadata().run();
         if (!sources.metadata().get().initialized() && !settings.initialUsers().isEmpty()) {
-            throw new ApiError.BrokerNotReady(List.of("the initial users have not been created")).asException();
+            throw new ClusterError.BrokerNotReady(List.of("the initial users have not been created")).asException();
         }
     }
 
@@ -261,11 +262,11 @@ public final class ClusterAuthenticator implements Authenticator {
 
     private static Optional<String> problemOf(@Nullable Throwable thrown) {
         if (thrown != null && ApiException.unwrap(thrown) instanceof ApiException failure) {
-            if (failure.error() instanceof ApiError.NotAuthenticated error) {
+            if (failure.error() instanceof SecurityError.NotAuthenticated error) {
                 return Optional.of(error.problem());
-            } else if (failure.error() instanceof ApiError.SessionExpired error) {
+            } else if (failure.error() instanceof SecurityError.SessionExpired error) {
                 return Optional.of(error.problem());
-            } else if (failure.error() instanceof ApiError.AuthenticationUnavailable error) {
+            } else if (failure.error() instanceof SecurityError.AuthenticationUnavailable error) {
                 return Optional.of(error.problem());
             }
         }
@@ -277,6 +278,6 @@ public final class ClusterAuthenticator implements Authenticator {
     }
 
     private static ApiException invalid(String problem) {
-        return new ApiError.NotAuthenticated(problem).asException();
+        return new SecurityError.NotAuthenticated(problem).asException();
     }
 }

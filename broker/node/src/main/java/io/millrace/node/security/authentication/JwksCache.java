@@ -4,8 +4,8 @@ import com.nimbusds.jose.jwk.JWK;
 import com.nimbusds.jose.jwk.JWKSelector;
 import com.nimbusds.jose.jwk.JWKSet;
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -120,6 +120,6 @@ final class JwksCache {
     }
 
     private static ApiException unavailable(String problem) {
-        return new ApiError.AuthenticationUnavailable(problem).asException();
+        return new SecurityError.AuthenticationUnavailable(problem).asException();
     }
 }

@@ -2,8 +2,8 @@ package io.millrace.node.security.authentication;
 
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.ScramCredential;
@@ -129,7 +129,7 @@ final class PasswordVerifier {
     }
 
     private static ApiException wrongPassword() {
-        return new ApiError.NotAuthenticated("the user name or password is wrong").asException();
+        return new SecurityError.NotAuthenticated("the user name or password is wrong").asException();
     }
 
     /** A session that is valid while the user's stored credential is unchanged. */
@@ -163,7 +163,7 @@ final class PasswordVerifier {
             SecurityMetadata current = metadata.get();
             if (!validIn.refersTo(current)) {
                 if (!stored.apply(current).equals(Optional.of(credential))) {
-                    throw new ApiError.SessionExpired("the user was deleted or the password was changed").asException();
+                    throw new SecurityError.SessionExpired("the user was deleted or the password was changed").asException();
                 }
                 validIn = new WeakReference<>(current);
             }

@@ -12,8 +12,8 @@ import com.nimbusds.jose.jwk.RSAKey;
 import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.SignedJWT;
 import io.millrace.node.config.SecuritySettings;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.lang.ref.WeakReference;
@@ -149,7 +149,7 @@ final class TokenVerifier {
     }
 
     private static ApiException invalid(String problem) {
-        return new ApiError.NotAuthenticated("the token " + problem).asException();
+        return new SecurityError.NotAuthenticated("the token " + problem).asException();
     }
 
     /** A session that is valid until the token expires or the issuer withdraws its key. */
@@ -183,12 +183,12 @@ final class TokenVerifier {
         @Override
         public void checkValid() {
             if (wallClockMillis.getAsLong() >= expiryMillis) {
-                throw new ApiError.SessionExpired("the token has expired").asException();
+                throw new SecurityError.SessionExpired("the token has expired").asException();
             }
             JWKSet current = keys.current();
             if (!validIn.refersTo(current)) {
                 if (!current.getKeys().contains(signingKey)) {
-                    throw new ApiError.SessionExpired("the issuer has withdrawn the token's signing key").asException();
+                    throw new SecurityError.SessionExpired("the issuer has withdrawn the token's signing key").asException();
                 }
                 validIn = new WeakReference<>(current);
             }

@@ -1,7 +1,7 @@
 package io.millrace.node.security.quota;
 
 import io.millrace.common.pacing.Backoff;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -100,10 +100,10 @@ public final class ConnectionQuota {
                 int limit = limits.applyAsInt(principal);
                 if (leases.getOrDefault(principal, Set.of()).size() >= limit) {
                     onRejected.run();
-                    throw new ApiError.QuotaExceeded("connections", limit, Backoff.FAULT.delayMillis()).asException();
+                    throw new RequestError.QuotaExceeded("connections", limit, Backoff.FAULT.delayMillis()).asException();
                 }
                 if (principals.size() >= PRINCIPALS_PER_CONNECTION_MAX) {
-                    throw new ApiError.Overloaded(
+                    throw new RequestError.Overloaded(
                                     principals.size() + " principals use this connection; open another one", 0)
                             .asException();
                 }

@@ -1,6 +1,6 @@
 package io.millrace.node.security.quota;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -102,7 +102,7 @@ public final class RateQuota {
 
     private Throttle create(Principal principal, long limit) {
         if (throttles.size() >= PRINCIPALS_MAX) {
-            throw new ApiError.Overloaded(PRINCIPALS_MAX + " principals with a quota are active on this broker", 0)
+            throw new RequestError.Overloaded(PRINCIPALS_MAX + " principals with a quota are active on this broker", 0)
                     .asException();
         }
         Throttle throttle = new Throttle(principal, limit, this, scheduler);

@@ -3,8 +3,8 @@ package io.millrace.node.security.quota;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.common.pacing.TokenBucket;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -141,7 +141,7 @@ public final class Throttle {
     public synchronized ApiException exceeded() {
         // The upper bound lets a rejected client notice a raised quota.
         long retryMillis = Backoff.ADMISSION.boundMillis(expectedWaitMillis());
-        return new ApiError.QuotaExceeded(quota.name(), bucket.bytesPerSecond(), retryMillis).asException();
+        return new RequestError.QuotaExceeded(quota.name(), bucket.bytesPerSecond(), retryMillis).asException();
     }
 
     /** Returns whether a request is waiting or being started. */

@@ -10,8 +10,10 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -115,7 +117,7 @@ class ControllerClientTest {
                 .hasRootCauseInstanceOf(ApiException.class)
                 .rootCause()
                 .isInstanceOfSatisfying(
-                        ApiException.class, e -> assertThat(e.error()).isInstanceOf(ApiError.OutcomeUnknown.class));
+                        ApiException.class, e -> assertThat(e.error()).isInstanceOf(RequestError.OutcomeUnknown.class));
     }
 
     @Test
@@ -126,7 +128,7 @@ class ControllerClientTest {
 
         assertThatThrownBy(deleted::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
                         e.error())
-                .isInstanceOf(ApiError.UnknownTopic.class));
+                .isInstanceOf(TopicError.UnknownTopic.class));
     }
 
     @Test
@@ -157,7 +159,7 @@ class ControllerClientTest {
 
         assertThatThrownBy(deleted::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
                         e.error())
-                .isInstanceOf(ApiError.OutcomeUnknown.class));
+                .isInstanceOf(RequestError.OutcomeUnknown.class));
     }
 
     @Test
@@ -168,7 +170,7 @@ class ControllerClientTest {
 
         assertThatThrownBy(deleted::join).rootCause().isInstanceOfSatisfying(ApiException.class, e -> assertThat(
                         e.error())
-                .isInstanceOf(ApiError.ControllerUnavailable.class));
+                .isInstanceOf(ClusterError.ControllerUnavailable.class));
     }
 
     /** Returns the retried request, after responding that the controller does not have the original. */

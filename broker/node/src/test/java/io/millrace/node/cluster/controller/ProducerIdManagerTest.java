@@ -3,8 +3,8 @@ package io.millrace.node.cluster.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -64,7 +64,7 @@ class ProducerIdManagerTest {
         assertThat(allocations).isEmpty();
 
         assertThat(next()).isCompletedWithValue(7_000L);
-        allocations.remove().completeExceptionally(new ApiError.ControllerUnavailable("no leader").asException());
+        allocations.remove().completeExceptionally(new ClusterError.ControllerUnavailable("no leader").asException());
         assertThat(next()).isCompletedWithValue(7_001L);
     }
 
@@ -80,7 +80,7 @@ class ProducerIdManagerTest {
     @Test
     void failureReachesAllWaitersAndNextCallRetries() {
         CompletableFuture<Long> waiting = next();
-        allocations.remove().completeExceptionally(new ApiError.ControllerUnavailable("away").asException());
+        allocations.remove().completeExceptionally(new ClusterError.ControllerUnavailable("away").asException());
         assertThatThrownBy(waiting::join).hasCauseInstanceOf(ApiException.class);
         CompletableFuture<Long> retried = next();
         allocations.remove().complete(new ProducerIdManager.Block(7_000, 1));

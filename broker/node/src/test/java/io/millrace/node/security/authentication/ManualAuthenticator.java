@@ -1,6 +1,7 @@
 package io.millrace.node.security.authentication;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.net.InetSocketAddress;
@@ -47,7 +48,7 @@ public final class ManualAuthenticator implements Authenticator, Session {
     @Override
     public void checkValid() {
         if (expired) {
-            throw new ApiError.SessionExpired("expired").asException();
+            throw new SecurityError.SessionExpired("expired").asException();
         }
     }
 }

@@ -6,6 +6,7 @@ import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.ScramCredential;
@@ -54,7 +55,7 @@ class PasswordVerifierTest {
         assertThat(List.of(wrong, unknown)).noneMatch(CompletableFuture::isDone);
         elapse();
 
-        assertThat(errorOf(wrong)).isInstanceOf(ApiError.NotAuthenticated.class).isEqualTo(errorOf(unknown));
+        assertThat(errorOf(wrong)).isInstanceOf(SecurityError.NotAuthenticated.class).isEqualTo(errorOf(unknown));
     }
 
     @Test
@@ -82,7 +83,7 @@ class PasswordVerifierTest {
         assertThat(verify("alice", PASSWORD, 2)).isCompleted();
         assertThat(excess).isNotDone();
         elapse();
-        assertThat(errorOf(excess)).isInstanceOf(ApiError.AuthenticationUnavailable.class);
+        assertThat(errorOf(excess)).isInstanceOf(SecurityError.AuthenticationUnavailable.class);
     }
 
     @Test
@@ -107,7 +108,7 @@ class PasswordVerifierTest {
 
         var stale = verify("alice", PASSWORD, 1);
         elapse();
-        assertThat(errorOf(stale)).isInstanceOf(ApiError.NotAuthenticated.class);
+        assertThat(errorOf(stale)).isInstanceOf(SecurityError.NotAuthenticated.class);
     }
 
     private CompletableFuture<Session> submit(String user, String password, int host) {

@@ -22,7 +22,7 @@ import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.PlainJWT;
 import com.nimbusds.jwt.SignedJWT;
 import io.millrace.node.config.SecuritySettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.io.IOException;
@@ -111,7 +111,7 @@ class TokenVerifierTest {
         ECKey rotated = newKey("second");
         published = List.of(key, rotated);
 
-        assertThat(errorOf(verify(sign(claims(), rotated)))).isInstanceOf(ApiError.AuthenticationUnavailable.class);
+        assertThat(errorOf(verify(sign(claims(), rotated)))).isInstanceOf(SecurityError.AuthenticationUnavailable.class);
         assertThat(loads).isEqualTo(1);
         elapsed = JwksCache.LOAD_INTERVAL_MIN;
         assertThat(verify(sign(claims(), rotated))).isCompleted();
@@ -128,7 +128,7 @@ class TokenVerifierTest {
         assertThat(verify(sign(claims().subject("bob"), key))).isCompleted();
         elapsed = JwksCache.OUTAGE_MAX;
         assertThat(errorOf(verify(sign(claims().subject("carol"), key))))
-                .isInstanceOf(ApiError.AuthenticationUnavailable.class);
+                .isInstanceOf(SecurityError.AuthenticationUnavailable.class);
         assertThat(session.isValid()).isTrue();
 
         issuerDown = false;
@@ -148,7 +148,7 @@ class TokenVerifierTest {
 
     private void assertRejected(String token, String problem) {
         assertThat(errorOf(verify(token)))
-                .isInstanceOfSatisfying(ApiError.NotAuthenticated.class, error -> assertThat(error.problem())
+                .isInstanceOfSatisfying(SecurityError.NotAuthenticated.class, error -> assertThat(error.problem())
                         .contains(problem));
     }
 

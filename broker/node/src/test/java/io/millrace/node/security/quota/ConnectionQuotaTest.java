@@ -3,8 +3,8 @@ package io.millrace.node.security.quota;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,7 +28,7 @@ class ConnectionQuotaTest {
     private void assertRejected(Principal principal, int limit) {
         assertThatThrownBy(() -> connect("rejected", principal))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isEqualTo(new ApiError.QuotaExceeded("connections", limit, 1_000)));
+                        .isEqualTo(new RequestError.QuotaExceeded("connections", limit, 1_000)));
     }
 
     @Test

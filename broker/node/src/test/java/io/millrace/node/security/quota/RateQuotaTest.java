@@ -3,8 +3,8 @@ package io.millrace.node.security.quota;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.List;
@@ -158,7 +158,7 @@ class RateQuotaTest {
                     var unused = enqueue(ALICE, 1 << 20, LONG_WAIT_MILLIS);
                 }))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
-                        .isEqualTo(new ApiError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
+                        .isEqualTo(new RequestError.QuotaExceeded("produce_bytes_per_second", 1_000, 2_000)));
 
         assertThat(time.quotas().delayedBytes()).isLessThanOrEqualTo(VirtualQuotas.MEMORY_BYTES / 3);
         assertThat(enqueue(BOB, 1 << 20, LONG_WAIT_MILLIS)).isNotDone();

@@ -13,6 +13,7 @@ import io.grpc.Status;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.ErrorDescription;
+import io.millrace.node.error.RecordError;
 import io.millrace.requests.request.ExceptionMapper;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
@@ -58,7 +59,7 @@ final class GrpcErrors {
                     .setRetryDelay(toProto(description.retryDelay()))
                     .build()));
         }
-        if (apiError instanceof ApiError.MessagesRejected rejected) {
+        if (apiError instanceof RecordError.MessagesRejected rejected) {
             details.addDetails(Any.pack(rejected.rejections()));
         }
         return new Trailers(

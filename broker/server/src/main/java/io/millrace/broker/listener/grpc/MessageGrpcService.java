@@ -5,7 +5,7 @@ import akka.grpc.javadsl.Metadata;
 import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
@@ -52,7 +52,7 @@ final class MessageGrpcService implements MessageServicePowerApi {
      */
     void stop() {
         stopping.shutdown();
-        stoppingReads.abort(ApiError.BrokerNotReady.STOPPING.asException());
+        stoppingReads.abort(ClusterError.BrokerNotReady.STOPPING.asException());
     }
 
     private WriteContext writes(Metadata metadata) {

@@ -2,7 +2,7 @@ package io.millrace.broker.listener.grpc;
 
 import akka.grpc.ProtobufSerializer;
 import akka.util.ByteString;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
 
 /**
  * A size limit for the requests of the standard services, which contain only a name. A large message of unknown fields
@@ -19,7 +19,7 @@ record SmallRequestSerializer<T>(ProtobufSerializer<T> delegate) implements Prot
     @Override
     public T deserialize(ByteString bytes) {
         if (bytes.size() > BYTES_MAX) {
-            throw new ApiError.MessageTooLarge("the gRPC message", bytes.size(), BYTES_MAX).asException();
+            throw new RecordError.MessageTooLarge("the gRPC message", bytes.size(), BYTES_MAX).asException();
         }
         return delegate.deserialize(bytes);
     }

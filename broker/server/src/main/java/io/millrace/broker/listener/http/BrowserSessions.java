@@ -6,7 +6,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.Cookie;
 import akka.http.javadsl.model.headers.RawHeader;
 import io.millrace.node.capacity.CapacityUsage;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.nio.charset.StandardCharsets;
@@ -127,7 +127,7 @@ public final class BrowserSessions {
     /** Starts a session. At a limit, it replaces the oldest one. */
     synchronized HttpResponse logIn(Session credentials) {
         if (credentials instanceof Login) {
-            throw new ApiError.NotAuthenticated("a session cannot be extended; send a password or a token")
+            throw new SecurityError.NotAuthenticated("a session cannot be extended; send a password or a token")
                     .asException();
         }
         List<Login> own = logins.values().stream()

@@ -3,7 +3,7 @@ package io.millrace.broker.listener.http;
 import static io.millrace.broker.listener.http.HttpEndpoint.asyncJson;
 import static io.millrace.broker.listener.http.HttpEndpoint.json;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.requests.inspection.InspectionApi;
 import io.millrace.requests.inspection.Views;
 import java.util.List;
@@ -47,7 +47,7 @@ final class ClusterEndpoints {
         try {
             return Integer.parseInt(text);
         } catch (NumberFormatException e) {
-            throw new ApiError.InvalidRequest("partition", "must be a number, not '" + text + "'").asException();
+            throw new RequestError.InvalidRequest("partition", "must be a number, not '" + text + "'").asException();
         }
     }
 }

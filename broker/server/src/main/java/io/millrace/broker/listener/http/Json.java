@@ -17,7 +17,7 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import com.google.protobuf.Message;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import java.util.List;
 
 /** JSON requests and responses. Responses are indented, because operators read them with curl. */
@@ -89,8 +89,8 @@ final class Json {
                 return read;
             }
         } catch (JsonProcessingException e) {
-            throw new ApiError.InvalidRequest("body", e.getOriginalMessage()).asException();
+            throw new RequestError.InvalidRequest("body", e.getOriginalMessage()).asException();
         }
-        throw new ApiError.InvalidRequest("body", "must not be null").asException();
+        throw new RequestError.InvalidRequest("body", "must not be null").asException();
     }
 }

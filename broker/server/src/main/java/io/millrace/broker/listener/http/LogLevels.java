@@ -5,7 +5,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.millrace.broker.logging.AuditOutput;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -56,16 +56,16 @@ final class LogLevels {
         String level = Optional.ofNullable(change.level()).orElse("").toUpperCase(Locale.ROOT);
         boolean isRoot = name.equalsIgnoreCase(Logger.ROOT_LOGGER_NAME);
         if (!LEVELS.contains(level) && !level.equals(INHERIT)) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "level",
                             "must be one of " + String.join(", ", LEVELS) + ", " + INHERIT + ", not '" + level + "'")
                     .asException();
         } else if (isRoot && level.equals(INHERIT)) {
-            throw new ApiError.InvalidRequest("level", "the ROOT logger has no parent to inherit from").asException();
+            throw new RequestError.InvalidRequest("level", "the ROOT logger has no parent to inherit from").asException();
         } else if (name.equals(AuditOutput.LOGGER_NAME)) {
-            throw new ApiError.InvalidRequest("logger", "the level of the audit log cannot be changed").asException();
+            throw new RequestError.InvalidRequest("logger", "the level of the audit log cannot be changed").asException();
         } else if (name.startsWith("software.amazon") || name.startsWith("org.apache.hc")) {
-            throw new ApiError.InvalidRequest("logger", "the S3 client's log stays off, because it has credentials")
+            throw new RequestError.InvalidRequest("logger", "the S3 client's log stays off, because it has credentials")
                     .asException();
         } else if (!isRoot && !isKnown(name)) {
             throw new ErrorResponses.HttpException(

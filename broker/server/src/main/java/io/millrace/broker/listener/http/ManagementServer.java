@@ -30,6 +30,7 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.tls.BrokerTls;
@@ -299,7 +300,7 @@ public final class ManagementServer {
                 + StreamSupport.stream(request.getHeaders().spliterator(), false)
                         .mapToLong(header -> header.value().length())
                         .sum();
-        ApiError full = new ApiError.Overloaded("the caller has used its fair share of queued_http_bytes", 0);
+        ApiError full = new RequestError.Overloaded("the caller has used its fair share of queued_http_bytes", 0);
         Supplier<CompletionStage<HttpResponse>> task = () -> isOpen(connection)
                 ? route(request)
                 : CompletableFuture.completedFuture(malformed("its connection is closed"));
@@ -337,7 +338,7 @@ public final class ManagementServer {
         ReceiveMemoryPool.Account account = bodies.open(
                 () -> holder,
                 () -> eviction.abort(
-                        new ApiError.Overloaded("too many request bodies are being received", limits.bodiesBytesMax())
+                        new RequestError.Overloaded("too many request bodies are being received", limits.bodiesBytesMax())
                                 .asException()));
         return request.entity()
                 .getDataBytes()

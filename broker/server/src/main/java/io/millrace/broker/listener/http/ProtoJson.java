@@ -13,8 +13,8 @@ import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
@@ -62,7 +62,7 @@ final class ProtoJson {
             // The parsers' errors quote the input, which may be a part of the password.
             List<String> fields =
                     type.getFields().stream().map(FieldDescriptor::getJsonName).toList();
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "body",
                             "must be a JSON object with valid values for the fields " + fields
                                     + "; details are omitted because the body may contain a password")
@@ -78,7 +78,7 @@ final class ProtoJson {
         String checked = tree.toString();
         // Protobuf would encode an unpaired surrogate as '?', and so change a name after it has been authorized.
         if (!StandardCharsets.UTF_8.newEncoder().canEncode(checked)) {
-            throw new ApiError.InvalidRequest("body", "contains an unpaired surrogate; send valid Unicode")
+            throw new RequestError.InvalidRequest("body", "contains an unpaired surrogate; send valid Unicode")
                     .asException();
         }
         Message.Builder builder = prototype.newBuilderForType();
@@ -88,7 +88,7 @@ final class ProtoJson {
         } catch (InvalidProtocolBufferException e) {
             // Strip the exception class name that the underlying JSON parser prepends.
             String problem = String.valueOf(e.getMessage()).replaceFirst("^([a-z]+\\.)+[A-Z]\\w*: ", "");
-            throw new ApiError.InvalidRequest("body", problem).asException();
+            throw new RequestError.InvalidRequest("body", problem).asException();
         }
     }
 
@@ -113,7 +113,7 @@ final class ProtoJson {
             String text = value.asText();
             if (text.length() > NUMBER_LENGTH_MAX
                     || LARGE_EXPONENT.matcher(text).find()) {
-                throw new ApiError.InvalidRequest(
+                throw new RequestError.InvalidRequest(
                                 "body", field.getJsonName() + " is out of range: " + ClientText.escape(text))
                         .asException();
             }

@@ -6,7 +6,7 @@ import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpResponse;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
@@ -67,7 +67,7 @@ final class RecordEndpoints {
     private static CompletionStage<Object> produce(
             ProduceApi api, ProduceRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
         if (request.hasRecordBatches() || request.getMode() != ProduceRequest.Mode.ATOMIC) {
-            throw new ApiError.InvalidRequest("body", "recordBatches and mode are available only in gRPC")
+            throw new RequestError.InvalidRequest("body", "recordBatches and mode are available only in gRPC")
                     .asException();
         }
         return api.produce(request, api.open(caller, account))
@@ -81,7 +81,7 @@ final class RecordEndpoints {
     private static CompletionStage<Object> fetch(
             FetchApi api, FetchRequest.Builder request, RequestContext caller, ResponseMemoryPool.Account account) {
         if (request.getPartitionsCount() > 0 || request.getFormat() != FetchRequest.Format.RECORDS) {
-            throw new ApiError.InvalidRequest("body", "partitions and format are available only in gRPC").asException();
+            throw new RequestError.InvalidRequest("body", "partitions and format are available only in gRPC").asException();
         }
         if (request.getMaxBytes() <= 0 || request.getMaxBytes() > FETCH_BYTES_MAX) {
             request.setMaxBytes(FETCH_BYTES_MAX);

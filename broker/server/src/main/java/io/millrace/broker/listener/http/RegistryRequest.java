@@ -13,7 +13,7 @@ import akka.http.scaladsl.model.IllegalUriException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.net.ClientText;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SchemaErrorCode;
 import io.millrace.protocol.v1.SchemaConfig;
 import io.millrace.protocol.v1.SchemaDefinition;
@@ -58,7 +58,7 @@ final class RegistryRequest {
         try {
             this.query = http.uri().query();
         } catch (IllegalUriException e) {
-            throw new ApiError.InvalidRequest("query", "must be URL-encoded").asException();
+            throw new RequestError.InvalidRequest("query", "must be URL-encoded").asException();
         }
         this.body = Json.read(http.body().isEmpty() ? "{}" : http.body(), JsonNode.class);
         for (String field : UNSUPPORTED_FIELDS) {
@@ -146,7 +146,7 @@ final class RegistryRequest {
     private static int count(String name, String text) {
         return number(text)
                 .map(value -> Math.max(0, value))
-                .orElseThrow(() -> new ApiError.InvalidRequest(name, "must be a 32-bit integer").asException());
+                .orElseThrow(() -> new RequestError.InvalidRequest(name, "must be a 32-bit integer").asException());
     }
 
     private static Optional<Integer> number(String text) {

@@ -14,6 +14,9 @@ import io.millrace.common.net.FrameRejectedException;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.NativeHandshake;
 import io.millrace.protocol.record.RecordLimits;
@@ -201,7 +204,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
 
     private Function<RequestContext, NativeSession<?>> methodOf(NativeHandshakeRequest request) {
         if (request.getVersion() == 0) {
-            throw new ApiError.InvalidRequest("version", "must be at least 1").asException();
+            throw new RequestError.InvalidRequest("version", "must be at least 1").asException();
         }
         if (!request.getClusterId().isEmpty()) {
             ClusterIdCheck.rejection(request.getClusterId(), service.clusterId())
@@ -213,7 +216,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
             case "ProduceStream" -> service::openProduceStream;
             case "FetchStream" -> service::openFetchStream;
             default ->
-                throw new ApiError.InvalidRequest("method", "must be ProduceStream or FetchStream").asException();
+                throw new RequestError.InvalidRequest("method", "must be ProduceStream or FetchStream").asException();
         };
     }
 
@@ -222,12 +225,12 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         connection.requestStarted();
         checkCaller();
         if (frame instanceof OversizedFrame oversized) {
-            ApiError error = new ApiError.MessageTooLarge("the request", oversized.bytes(), current.requestBytesMax());
+            ApiError error = new RecordError.MessageTooLarge("the request", oversized.bytes(), current.requestBytesMax());
             reject(current, oversized.prefix(), error);
         } else if (stopReason != null) {
             reject(current, (ByteBuffer) frame, stopReason);
         } else if (!requests.offer(tenant, (ByteBuffer) frame)) {
-            ApiError error = new ApiError.Overloaded("too many bytes are waiting for validation", queuedBytesMax);
+            ApiError error = new RequestError.Overloaded("too many bytes are waiting for validation", queuedBytesMax);
             reject(current, (ByteBuffer) frame, error);
         }
         updateReading();
@@ -276,7 +279,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
 
     /** A request with too many elements in one field gets an error. If the whole message is invalid, it has no id. */
     private void onUnparsable(NativeSession<?> current, ByteBuffer request, ApiError error) {
-        if (error instanceof ApiError.InvalidRequest invalid && invalid.field().equals("message")) {
+        if (error instanceof RequestError.InvalidRequest invalid && invalid.field().equals("message")) {
             onMalformed(error.describe().message());
             return;
         }
@@ -313,7 +316,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     void stop() {
         EventLoops.run(channel.eventLoop(), () -> {
             NativeSession<?> current = session;
-            stopReason = ApiError.BrokerNotReady.STOPPING;
+            stopReason = ClusterError.BrokerNotReady.STOPPING;
             if (current == null || !current.drainsOnShutdown() || inFlight == 0) {
                 finish();
             }

@@ -11,6 +11,15 @@ import io.grpc.Status.Code;
 import io.millrace.coordinator.format.EncodedError;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.DeliveryError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TopicError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
@@ -41,9 +50,9 @@ class GrpcErrorsTest {
     static List<Row> table() {
         Optional<String> none = Optional.empty();
         return List.of(
-                row(new ApiError.UnknownTopic("t"), Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, false, "topic"),
+                row(new TopicError.UnknownTopic("t"), Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, false, "topic"),
                 row(
-                        new ApiError.LeaderNotTransferred("t", 3, 2, TransferFailure.BEHIND),
+                        new ClusterError.LeaderNotTransferred("t", 3, 2, TransferFailure.BEHIND),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.LEADER_NOT_TRANSFERRED,
                         false,
@@ -52,7 +61,7 @@ class GrpcErrorsTest {
                         "broker",
                         "problem"),
                 row(
-                        new ApiError.UnknownPartition("t", 3, 2),
+                        new TopicError.UnknownPartition("t", 3, 2),
                         Code.NOT_FOUND,
                         ErrorReason.UNKNOWN_PARTITION,
                         false,
@@ -60,7 +69,7 @@ class GrpcErrorsTest {
                         "partition",
                         "partitions"),
                 row(
-                        new ApiError.OffsetOutOfRange("t", 0, 9, 1, 5),
+                        new PartitionError.OffsetOutOfRange("t", 0, 9, 1, 5),
                         Code.OUT_OF_RANGE,
                         ErrorReason.OFFSET_OUT_OF_RANGE,
                         false,
@@ -68,128 +77,128 @@ class GrpcErrorsTest {
                         "earliest_offset",
                         "latest_offset"),
                 row(
-                        new ApiError.MessageTooLarge("record 0", 2, 1),
+                        new RecordError.MessageTooLarge("record 0", 2, 1),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.MESSAGE_TOO_LARGE,
                         false,
                         "size_bytes",
                         "limit_bytes"),
                 row(
-                        new ApiError.InvalidRecord(3, new ApiError.InvalidRequest("f", "wrong")),
+                        new RecordError.InvalidRecord(3, new RequestError.InvalidRequest("f", "wrong")),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_REQUEST,
                         false,
                         "field",
                         "record_index"),
                 row(
-                        new ApiError.FairShareExceeded(
-                                "c", "User:eve", 3, 2, new ApiError.InvalidRequest("f", "wrong")),
+                        new RequestError.FairShareExceeded(
+                                "c", "User:eve", 3, 2, new RequestError.InvalidRequest("f", "wrong")),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_REQUEST,
                         false,
                         "field",
                         "capacity"),
-                row(new ApiError.UnknownBroker(9), Code.NOT_FOUND, ErrorReason.UNKNOWN_BROKER, false, "broker"),
+                row(new ClusterError.UnknownBroker(9), Code.NOT_FOUND, ErrorReason.UNKNOWN_BROKER, false, "broker"),
                 row(
-                        new ApiError.ReassignmentRefused("no"),
+                        new ClusterError.ReassignmentRefused("no"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.REASSIGNMENT_REFUSED,
                         false,
                         "problem"),
                 row(
-                        new ApiError.PolicyViolation("no"),
+                        new RequestError.PolicyViolation("no"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.POLICY_VIOLATION,
                         false,
                         "problem"),
                 row(
-                        new ApiError.VoterChangeRefused("no"),
+                        new ClusterError.VoterChangeRefused("no"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.VOTER_CHANGE_REFUSED,
                         false,
                         "problem"),
                 row(
-                        new ApiError.InconsistentClusterId("a", "b"),
+                        new ClusterError.InconsistentClusterId("a", "b"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.INCONSISTENT_CLUSTER_ID,
                         false,
                         "expected_cluster_id",
                         "cluster_id"),
                 row(
-                        new ApiError.NotAuthorized("READ", "TOPIC", "t"),
+                        new SecurityError.NotAuthorized("READ", "TOPIC", "t"),
                         Code.PERMISSION_DENIED,
                         ErrorReason.NOT_AUTHORIZED,
                         false,
                         "operation",
                         "resource_type",
                         "resource"),
-                row(new ApiError.NotAuthenticated("no"), Code.UNAUTHENTICATED, ErrorReason.NOT_AUTHENTICATED, false),
-                row(new ApiError.SessionExpired("no"), Code.UNAUTHENTICATED, ErrorReason.SESSION_EXPIRED, true),
+                row(new SecurityError.NotAuthenticated("no"), Code.UNAUTHENTICATED, ErrorReason.NOT_AUTHENTICATED, false),
+                row(new SecurityError.SessionExpired("no"), Code.UNAUTHENTICATED, ErrorReason.SESSION_EXPIRED, true),
                 row(
-                        new ApiError.AuthenticationUnavailable("no"),
+                        new SecurityError.AuthenticationUnavailable("no"),
                         Code.UNAVAILABLE,
                         ErrorReason.AUTHENTICATION_UNAVAILABLE,
                         true,
                         "problem"),
-                row(new ApiError.SecurityDisabled(), Code.FAILED_PRECONDITION, ErrorReason.SECURITY_DISABLED, false),
+                row(new SecurityError.SecurityDisabled(), Code.FAILED_PRECONDITION, ErrorReason.SECURITY_DISABLED, false),
                 row(
-                        new ApiError.QuotaExceeded("connections", 5, 1_000),
+                        new RequestError.QuotaExceeded("connections", 5, 1_000),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.QUOTA_EXCEEDED,
                         true,
                         "quota",
                         "limit"),
-                row(new ApiError.UnknownUser("u"), Code.NOT_FOUND, ErrorReason.UNKNOWN_USER, false, "user"),
+                row(new SecurityError.UnknownUser("u"), Code.NOT_FOUND, ErrorReason.UNKNOWN_USER, false, "user"),
                 row(
-                        new ApiError.UserAlreadyExists("u"),
+                        new SecurityError.UserAlreadyExists("u"),
                         Code.ALREADY_EXISTS,
                         ErrorReason.USER_ALREADY_EXISTS,
                         false,
                         "user"),
                 row(
-                        new ApiError.LastSuperUser("u"),
+                        new SecurityError.LastSuperUser("u"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.LAST_SUPER_USER,
                         false,
                         "user"),
                 row(
-                        new ApiError.SuperUserRequired(),
+                        new SecurityError.SuperUserRequired(),
                         Code.PERMISSION_DENIED,
                         ErrorReason.NOT_AUTHORIZED,
                         false,
                         "operation",
                         "resource_type",
                         "resource"),
-                row(new ApiError.EmptyBatch(), Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, false),
+                row(new RecordError.EmptyBatch(), Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, false),
                 row(
-                        new ApiError.CompressionNotAllowed(Compression.GZIP, CompressionTypes.of("none,lz4")),
+                        new RecordError.CompressionNotAllowed(Compression.GZIP, CompressionTypes.of("none,lz4")),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.COMPRESSION_NOT_ALLOWED,
                         false,
                         "compression",
                         "allowed"),
                 row(
-                        new ApiError.CorruptBatch("bad", 7),
+                        new RecordError.CorruptBatch("bad", 7),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.CORRUPT_BATCH,
                         false,
                         "problem",
                         "position"),
                 row(
-                        new ApiError.MessagesRejected(new TreeMap<>(
-                                Map.of(9, new ApiError.EmptyBatch(), 2, new ApiError.InvalidRequest("f", "wrong")))),
+                        new RecordError.MessagesRejected(new TreeMap<>(
+                                Map.of(9, new RecordError.EmptyBatch(), 2, new RequestError.InvalidRequest("f", "wrong")))),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_REQUEST,
                         false,
                         "field"),
                 row(
-                        new ApiError.InvalidRequest("f", "wrong"),
+                        new RequestError.InvalidRequest("f", "wrong"),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_REQUEST,
                         false,
                         "field"),
                 row(
-                        new ApiError.UnknownProducer("t", 0, 7),
+                        new RecordError.UnknownProducer("t", 0, 7),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.UNKNOWN_PRODUCER,
                         false,
@@ -197,7 +206,7 @@ class GrpcErrorsTest {
                         "partition",
                         "producer_id"),
                 row(
-                        new ApiError.ProducerFenced("t", 0, 7, 1, 2),
+                        new RecordError.ProducerFenced("t", 0, 7, 1, 2),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.PRODUCER_FENCED,
                         false,
@@ -207,7 +216,7 @@ class GrpcErrorsTest {
                         "epoch",
                         "current_epoch"),
                 row(
-                        new ApiError.OutOfOrderSequence("t", 0, 7, 9, 5),
+                        new RecordError.OutOfOrderSequence("t", 0, 7, 9, 5),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.OUT_OF_ORDER_SEQUENCE,
                         false,
@@ -217,7 +226,7 @@ class GrpcErrorsTest {
                         "sequence",
                         "expected_sequence"),
                 row(
-                        new ApiError.DuplicateTooOld("t", 0, 7, 9),
+                        new RecordError.DuplicateTooOld("t", 0, 7, 9),
                         Code.ALREADY_EXISTS,
                         ErrorReason.DUPLICATE_TOO_OLD,
                         false,
@@ -226,47 +235,47 @@ class GrpcErrorsTest {
                         "producer_id",
                         "sequence"),
                 row(
-                        new ApiError.InvalidTopicName("/", "bad"),
+                        new TopicError.InvalidTopicName("/", "bad"),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_TOPIC_NAME,
                         false,
                         "topic"),
                 row(
-                        new ApiError.InvalidPartitions(0, 10),
+                        new TopicError.InvalidPartitions(0, 10),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_PARTITIONS,
                         false,
                         "partitions",
                         "limit"),
                 row(
-                        new ApiError.InvalidReplicationFactor(-1, 3),
+                        new TopicError.InvalidReplicationFactor(-1, 3),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_REPLICATION_FACTOR,
                         false,
                         "replication_factor",
                         "brokers"),
                 row(
-                        new ApiError.TooFewBrokers(4, 3),
+                        new TopicError.TooFewBrokers(4, 3),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.INVALID_REPLICATION_FACTOR,
                         false,
                         "replication_factor",
                         "brokers"),
                 row(
-                        new ApiError.TopicAlreadyExists("t"),
+                        new TopicError.TopicAlreadyExists("t"),
                         Code.ALREADY_EXISTS,
                         ErrorReason.TOPIC_ALREADY_EXISTS,
                         false,
                         "topic"),
                 row(
-                        new ApiError.NoLeader("t", 0, OptionalInt.empty(), none),
+                        new PartitionError.NoLeader("t", 0, OptionalInt.empty(), none),
                         Code.UNAVAILABLE,
                         ErrorReason.NO_LEADER,
                         true,
                         "topic",
                         "partition"),
                 row(
-                        new ApiError.NoLeader("t", 0, OptionalInt.of(2), Optional.of("h:1")),
+                        new PartitionError.NoLeader("t", 0, OptionalInt.of(2), Optional.of("h:1")),
                         Code.UNAVAILABLE,
                         ErrorReason.NO_LEADER,
                         true,
@@ -275,39 +284,39 @@ class GrpcErrorsTest {
                         "leader",
                         "leader_address"),
                 row(
-                        new ApiError.OutcomeUnknown("t", OptionalInt.of(0), "why"),
+                        new RequestError.OutcomeUnknown("t", OptionalInt.of(0), "why"),
                         Code.UNAVAILABLE,
                         ErrorReason.OUTCOME_UNKNOWN,
                         false,
                         "topic",
                         "partition"),
                 row(
-                        new ApiError.OutcomeUnknown("t", OptionalInt.empty(), "why"),
+                        new RequestError.OutcomeUnknown("t", OptionalInt.empty(), "why"),
                         Code.UNAVAILABLE,
                         ErrorReason.OUTCOME_UNKNOWN,
                         false,
                         "topic"),
                 row(
-                        new ApiError.Overloaded("full", 5),
+                        new RequestError.Overloaded("full", 5),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.OVERLOADED,
                         true,
                         "limit_bytes"),
                 row(
-                        new ApiError.ControllerUnavailable("no"),
+                        new ClusterError.ControllerUnavailable("no"),
                         Code.UNAVAILABLE,
                         ErrorReason.CONTROLLER_UNAVAILABLE,
                         true),
-                row(new ApiError.BrokerNotReady(List.of("x")), Code.UNAVAILABLE, ErrorReason.BROKER_NOT_READY, true),
+                row(new ClusterError.BrokerNotReady(List.of("x")), Code.UNAVAILABLE, ErrorReason.BROKER_NOT_READY, true),
                 row(
-                        new ApiError.DiskFull("t", 0),
+                        new PartitionError.DiskFull("t", 0),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.DISK_FULL,
                         true,
                         "topic",
                         "partition"),
                 row(
-                        new ApiError.RemoteStorageUnavailable("t", 0, "p"),
+                        new PartitionError.RemoteStorageUnavailable("t", 0, "p"),
                         Code.UNAVAILABLE,
                         ErrorReason.REMOTE_STORAGE_UNAVAILABLE,
                         true,
@@ -315,7 +324,7 @@ class GrpcErrorsTest {
                         "partition",
                         "problem"),
                 row(
-                        new ApiError.RemoteObjectDamaged("t", 0, "p"),
+                        new PartitionError.RemoteObjectDamaged("t", 0, "p"),
                         Code.DATA_LOSS,
                         ErrorReason.REMOTE_OBJECT_DAMAGED,
                         false,
@@ -323,7 +332,7 @@ class GrpcErrorsTest {
                         "partition",
                         "problem"),
                 row(
-                        new ApiError.NotEnoughReplicas("t", 0, 1, 2),
+                        new PartitionError.NotEnoughReplicas("t", 0, 1, 2),
                         Code.UNAVAILABLE,
                         ErrorReason.NOT_ENOUGH_REPLICAS,
                         true,
@@ -332,31 +341,31 @@ class GrpcErrorsTest {
                         "in_sync",
                         "required"),
                 row(
-                        new ApiError.ReplicaFailed("t", 0, "disk"),
+                        new PartitionError.ReplicaFailed("t", 0, "disk"),
                         Code.UNAVAILABLE,
                         ErrorReason.REPLICA_FAILED,
                         false,
                         "topic",
                         "partition",
                         "problem"),
-                row(new ApiError.ConsumerStalled(1), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
-                row(new ApiError.RequestTimedOut(), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
+                row(new RequestError.ConsumerStalled(1), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
+                row(new RequestError.RequestTimedOut(), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
                 row(
-                        new ApiError.LeaseExpired("g"),
+                        new GroupError.LeaseExpired("g"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.LEASE_EXPIRED,
                         false,
                         "group"),
-                row(new ApiError.UnknownGroup("g"), Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, false, "group"),
+                row(new GroupError.UnknownGroup("g"), Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, false, "group"),
                 row(
-                        new ApiError.UnknownMember("g", "m"),
+                        new GroupError.UnknownMember("g", "m"),
                         Code.NOT_FOUND,
                         ErrorReason.UNKNOWN_MEMBER,
                         false,
                         "group",
                         "member_id"),
                 row(
-                        new ApiError.FencedMemberEpoch("g", "m", 3, 4),
+                        new GroupError.FencedMemberEpoch("g", "m", 3, 4),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.FENCED_MEMBER_EPOCH,
                         false,
@@ -365,7 +374,7 @@ class GrpcErrorsTest {
                         "member_epoch",
                         "current_epoch"),
                 row(
-                        new ApiError.InstanceIdInUse("g", "i", "m"),
+                        new GroupError.InstanceIdInUse("g", "i", "m"),
                         Code.ALREADY_EXISTS,
                         ErrorReason.INSTANCE_ID_IN_USE,
                         false,
@@ -373,14 +382,14 @@ class GrpcErrorsTest {
                         "instance_id",
                         "member_id"),
                 row(
-                        new ApiError.GroupNotEmpty("g", 2),
+                        new GroupError.GroupNotEmpty("g", 2),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.GROUP_NOT_EMPTY,
                         false,
                         "group",
                         "members"),
                 row(
-                        new ApiError.PartitionNotOwned("g", "m", "t", 0),
+                        new GroupError.PartitionNotOwned("g", "m", "t", 0),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.PARTITION_NOT_OWNED,
                         false,
@@ -389,7 +398,7 @@ class GrpcErrorsTest {
                         "topic",
                         "partition"),
                 row(
-                        new ApiError.OffsetBeyondLogEnd("t", 0, 9, 5),
+                        new GroupError.OffsetBeyondLogEnd("t", 0, 9, 5),
                         Code.OUT_OF_RANGE,
                         ErrorReason.OFFSET_BEYOND_LOG_END,
                         false,
@@ -398,92 +407,92 @@ class GrpcErrorsTest {
                         "offset",
                         "latest_offset"),
                 row(
-                        new ApiError.CoordinatorUnavailable("no leader"),
+                        new RequestError.CoordinatorUnavailable("no leader"),
                         Code.UNAVAILABLE,
                         ErrorReason.COORDINATOR_UNAVAILABLE,
                         true,
                         "problem"),
                 row(
-                        new ApiError.GroupFull("g", 7),
+                        new GroupError.GroupFull("g", 7),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.GROUP_FULL,
                         false,
                         "group",
                         "limit"),
                 row(
-                        new ApiError.TooManyGroups("g", 7),
+                        new GroupError.TooManyGroups("g", 7),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.TOO_MANY_GROUPS,
                         false,
                         "group",
                         "limit"),
                 row(
-                        new ApiError.TransactionFenced("x"),
+                        new TransactionError.TransactionFenced("x"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.PRODUCER_FENCED,
                         false,
                         "transactional_id"),
                 row(
-                        new ApiError.TransactionAborted("x", ApiError.TransactionAborted.Cause.TIMEOUT),
+                        new TransactionError.TransactionAborted("x", TransactionError.TransactionAborted.Cause.TIMEOUT),
                         Code.ABORTED,
                         ErrorReason.TRANSACTION_ABORTED,
                         false,
                         "transactional_id",
                         "cause"),
                 row(
-                        new ApiError.InvalidTransactionState("x", "committed"),
+                        new TransactionError.InvalidTransactionState("x", "committed"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.INVALID_TRANSACTION_STATE,
                         false,
                         "transactional_id",
                         "problem"),
                 row(
-                        new ApiError.UnknownTransactionalId("x"),
+                        new TransactionError.UnknownTransactionalId("x"),
                         Code.NOT_FOUND,
                         ErrorReason.UNKNOWN_TRANSACTIONAL_ID,
                         false,
                         "transactional_id"),
                 row(
-                        new ApiError.ConcurrentTransactions("x"),
+                        new TransactionError.ConcurrentTransactions("x"),
                         Code.UNAVAILABLE,
                         ErrorReason.CONCURRENT_TRANSACTIONS,
                         true,
                         "transactional_id"),
                 row(
-                        new ApiError.TransactionLimitReached("partitions", 7),
+                        new TransactionError.TransactionLimitReached("partitions", 7),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.TRANSACTION_LIMIT_REACHED,
                         false,
                         "limit_name",
                         "limit"),
                 row(
-                        new ApiError.UnknownScheduledMessage("t:1"),
+                        new DeliveryError.UnknownScheduledMessage("t:1"),
                         Code.NOT_FOUND,
                         ErrorReason.UNKNOWN_SCHEDULED_MESSAGE,
                         false,
                         "id"),
                 row(
-                        new ApiError.TooManyScheduledMessages(1),
+                        new DeliveryError.TooManyScheduledMessages(1),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.TOO_MANY_SCHEDULED_MESSAGES,
                         false,
                         "limit"),
                 row(
-                        new ApiError.SchemaError(40401, "Subject not found"),
+                        new RecordError.SchemaError(40401, "Subject not found"),
                         Code.NOT_FOUND,
                         ErrorReason.SCHEMA_ERROR,
                         false,
                         "code"),
-                row(new ApiError.UnknownRoute("r"), Code.NOT_FOUND, ErrorReason.UNKNOWN_ROUTE, false, "route"),
+                row(new DeliveryError.UnknownRoute("r"), Code.NOT_FOUND, ErrorReason.UNKNOWN_ROUTE, false, "route"),
                 row(
-                        new ApiError.RouteAlreadyExists("r"),
+                        new DeliveryError.RouteAlreadyExists("r"),
                         Code.ALREADY_EXISTS,
                         ErrorReason.ROUTE_ALREADY_EXISTS,
                         false,
                         "route"),
-                row(new ApiError.UnstableOffsets("g"), Code.UNAVAILABLE, ErrorReason.UNSTABLE_OFFSETS, true, "group"),
+                row(new GroupError.UnstableOffsets("g"), Code.UNAVAILABLE, ErrorReason.UNSTABLE_OFFSETS, true, "group"),
                 row(
-                        new ApiError.InternalServerError("a1"),
+                        new RequestError.InternalServerError("a1"),
                         Code.INTERNAL,
                         ErrorReason.INTERNAL_ERROR,
                         false,
@@ -531,9 +540,9 @@ class GrpcErrorsTest {
     /** An exception here would make the coordinator load its log again. */
     @Test
     void nameThatIsTruncatedInsideASurrogatePairCanBeEncoded() {
-        ApiError error = new ApiError.NotAuthorized("READ", "GROUP", "\ud83d\ude00".repeat(200));
+        ApiError error = new SecurityError.NotAuthorized("READ", "GROUP", "\ud83d\ude00".repeat(200));
 
-        assertThat(CommonMessages.decode(CommonMessages.encode(error))).isInstanceOf(ApiError.NotAuthorized.class);
+        assertThat(CommonMessages.decode(CommonMessages.encode(error))).isInstanceOf(SecurityError.NotAuthorized.class);
     }
 
     @Test
@@ -542,17 +551,17 @@ class GrpcErrorsTest {
         EncodedError error =
                 EncodedError.newBuilder().setCbor(ByteString.copyFrom(later)).build();
 
-        assertThat(CommonMessages.decode(error)).isInstanceOf(ApiError.CoordinatorUnavailable.class);
+        assertThat(CommonMessages.decode(error)).isInstanceOf(RequestError.CoordinatorUnavailable.class);
     }
 
     @Test
     void onlyFirstRejectionsAreListed() {
         TreeMap<Integer, ApiError> errors = new TreeMap<>();
         for (int i = 0; i < 1_000; i++) {
-            errors.put(3 * i, new ApiError.CorruptBatch("x".repeat(100), i));
+            errors.put(3 * i, new RecordError.CorruptBatch("x".repeat(100), i));
         }
-        Rejections rejections = new ApiError.MessagesRejected(errors).toProto().getRejections();
-        var trailers = GrpcErrors.trailers(new ApiError.MessagesRejected(errors));
+        Rejections rejections = new RecordError.MessagesRejected(errors).toProto().getRejections();
+        var trailers = GrpcErrors.trailers(new RecordError.MessagesRejected(errors));
 
         assertThat(rejections.getCount()).isEqualTo(1_000);
         assertThat(rejections.getFirstList())
@@ -572,7 +581,7 @@ class GrpcErrorsTest {
                 table().stream().map(row -> row.apiError().getClass()).collect(Collectors.toSet());
         Set<ErrorReason> reasons = table().stream().map(Row::reason).collect(Collectors.toSet());
 
-        assertThat(errorTypes).containsExactlyInAnyOrder(ApiError.class.getPermittedSubclasses());
+        assertThat(errorTypes).containsExactlyInAnyOrderElementsOf(ApiError.types());
         assertThat(reasons)
                 .containsExactlyInAnyOrderElementsOf(Arrays.stream(ErrorReason.values())
                         .filter(reason ->

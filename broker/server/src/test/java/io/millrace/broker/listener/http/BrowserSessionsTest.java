@@ -9,8 +9,8 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import org.junit.jupiter.api.Test;
@@ -36,7 +36,7 @@ class BrowserSessionsTest {
             @Override
             public void checkValid() {
                 if (revoked) {
-                    throw new ApiError.SessionExpired("the password has changed").asException();
+                    throw new SecurityError.SessionExpired("the password has changed").asException();
                 }
             }
         });

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.google.protobuf.Message;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
@@ -29,7 +29,7 @@ class JsonFuzzTest {
             try {
                 ProtoJson.parse(type, new String(data, StandardCharsets.UTF_8));
             } catch (ApiException e) {
-                assertThat(e.error()).isInstanceOf(ApiError.InvalidRequest.class);
+                assertThat(e.error()).isInstanceOf(RequestError.InvalidRequest.class);
             }
         }
     }

@@ -6,7 +6,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.DescriptorProtos.FileDescriptorProto;
 import io.millrace.broker.SingleBrokerTestBase;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -172,7 +173,7 @@ class RegistryEndpointsTest extends SingleBrokerTestBase {
     @Test
     void temporaryErrorsKeepAStatusThatClientsRetry() {
         var request = akka.http.javadsl.model.HttpRequest.GET("/subjects");
-        assertThat(Stream.of(ApiError.BrokerNotReady.STOPPING, new ApiError.Overloaded("memory", 1))
+        assertThat(Stream.of(ClusterError.BrokerNotReady.STOPPING, new RequestError.Overloaded("memory", 1))
                         .map(error -> RegistryResponses.adapt(request, ErrorResponses.of(error.asException()))))
                 .extracting(response -> response.status().intValue())
                 .containsExactly(503, 429);

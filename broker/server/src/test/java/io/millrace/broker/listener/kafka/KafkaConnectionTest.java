@@ -14,6 +14,9 @@ import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TopicError;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
@@ -53,7 +56,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** One Kafka connection with virtual time. */
 class KafkaConnectionTest {
     private static final Authenticator REJECTS_ALL = (authorization, tls, address) ->
-            CompletableFuture.failedFuture(new ApiError.NotAuthenticated("wrong").asException());
+            CompletableFuture.failedFuture(new SecurityError.NotAuthenticated("wrong").asException());
 
     private EmbeddedKafkaServer server = new EmbeddedKafkaServer(Authenticator.DISABLED);
     private EmbeddedClient client = server.connect();
@@ -222,7 +225,7 @@ class KafkaConnectionTest {
     @Test
     void failureWithoutAcksClosesTheConnection() {
         send(encode(produce(0, 1), 9, 1));
-        fail(0, new ApiError.UnknownTopic("t"));
+        fail(0, new TopicError.UnknownTopic("t"));
 
         assertClosed(CloseCause.REQUEST_FAILED);
     }
@@ -250,7 +253,7 @@ class KafkaConnectionTest {
     @Test
     void unknownOutcomeIsRetriableAndHasNoOffset() {
         send(encode(produce(-1, 1), 9, 1));
-        fail(0, new ApiError.OutcomeUnknown("t", OptionalInt.of(0), "the leader changed"));
+        fail(0, new RequestError.OutcomeUnknown("t", OptionalInt.of(0), "the leader changed"));
 
         var partition = receive(ProduceResponseData.class, ApiKeys.PRODUCE, 9, 1)
                 .responses()
@@ -271,7 +274,7 @@ class KafkaConnectionTest {
                 int earlierCalls = server.calls.size();
                 send(encode(request, version, 1));
                 if (server.calls.size() > earlierCalls) {
-                    fail(earlierCalls, new ApiError.RequestTimedOut());
+                    fail(earlierCalls, new RequestError.RequestTimedOut());
                     if (!client.received().isReadable()) {
                         unanswered.add(key + " " + version);
                     }
@@ -442,7 +445,7 @@ class KafkaConnectionTest {
     @Test
     void temporaryAuthenticationFailureDisconnectsSoThatTheClientRetries() {
         secure((authorization, tls, address) ->
-                CompletableFuture.failedFuture(new ApiError.AuthenticationUnavailable("busy").asException()));
+                CompletableFuture.failedFuture(new SecurityError.AuthenticationUnavailable("busy").asException()));
         send(encode(new SaslHandshakeRequestData().setMechanism("PLAIN"), 1, 1));
         client.receiveFrame();
         send(encode(new SaslAuthenticateRequestData().setAuthBytes(hex("0075 0070")), 2, 2));

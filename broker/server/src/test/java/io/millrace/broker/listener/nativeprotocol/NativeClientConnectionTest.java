@@ -14,7 +14,7 @@ import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.FrameWriter;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.authentication.ManualAuthenticator;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
@@ -249,7 +249,7 @@ class NativeClientConnectionTest {
         rejected.send(
                 MAGIC, frame(handshake("ProduceStream").setAuthorization("bad").build()), produce(1, 0));
         server.dispatch();
-        authenticator.reject(new ApiError.NotAuthenticated("wrong"));
+        authenticator.reject(new SecurityError.NotAuthenticated("wrong"));
         EmbeddedClient accepted = connect();
         accepted.send(
                 MAGIC, frame(handshake("ProduceStream").setAuthorization("good").build()), produce(2, 0));

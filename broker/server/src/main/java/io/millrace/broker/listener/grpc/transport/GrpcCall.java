@@ -15,6 +15,8 @@ import io.millrace.common.net.ClientText;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.requests.request.RequestContext;
@@ -119,10 +121,10 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         } else if (!gzip && !encoding.equalsIgnoreCase("identity")) {
             rejectAsUnimplemented("grpc-encoding " + ClientText.escape(encoding) + " is not supported; use gzip");
         } else if (headers.size() > HEADERS_MAX) {
-            fail(new ApiError.InvalidRequest(
+            fail(new RequestError.InvalidRequest(
                     "metadata", "has " + headers.size() + " headers; the limit is " + HEADERS_MAX));
         } else if (!transport.admitCall(connection)) {
-            fail(new ApiError.Overloaded("too many gRPC calls are open on this broker", options.callsMax()));
+            fail(new RequestError.Overloaded("too many gRPC calls are open on this broker", options.callsMax()));
         } else {
             HttpRequest request = route.template().addHeaders(GrpcHeaders.metadataOf(headers));
             GrpcMethod method = route.method();
@@ -152,7 +154,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     @Override
     public void onRejected(Throwable cause) {
         response.fail(cause);
-        if (cause instanceof ApiException rejection && rejection.error() instanceof ApiError.SessionExpired) {
+        if (cause instanceof ApiException rejection && rejection.error() instanceof SecurityError.SessionExpired) {
             connection.executeLater(connection::drain); // only a new connection can present a new certificate
         }
     }
@@ -181,7 +183,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
             Tenant tenant = caller.tenant(options.authenticator());
             queuedHandler.set(() -> invoke(method, caller, request, entity));
             if (!transport.submit(tenant, queuedHandler)) {
-                fail(new ApiError.Overloaded("the caller has used its fair share of queued_grpc_calls", 0));
+                fail(new RequestError.Overloaded("the caller has used its fair share of queued_grpc_calls", 0));
             }
         };
         if (session != null) {
@@ -229,7 +231,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     private void readMessage(Receiving state, ByteBuf data) {
         MessageDeframer deframer = state.deframer();
         if (!state.method().streamsRequests() && !requests.isEmpty()) {
-            throw new ApiError.InvalidRequest("message", "the method takes one message, but the call has more")
+            throw new RequestError.InvalidRequest("message", "the method takes one message, but the call has more")
                     .asException();
         }
         if (state.method().streamsRequests() && !deframer.hasPartialMessage()) {
@@ -252,11 +254,11 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         }
         receiving = null;
         if (state.deframer().hasPartialMessage()) {
-            fail(new ApiError.InvalidRequest("message", "the call ended in the middle of a message"));
+            fail(new RequestError.InvalidRequest("message", "the call ended in the middle of a message"));
         } else if (state.method().streamsRequests()) {
             requests.end();
         } else if (requests.isEmpty()) {
-            fail(new ApiError.InvalidRequest("message", "the method takes one message, but the call has none"));
+            fail(new RequestError.InvalidRequest("message", "the method takes one message, but the call has none"));
         } else {
             invokeWhenAuthenticated(state.method(), state.request(), this::strictEntity);
         }
@@ -276,7 +278,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
                 && (!receiving.deframer().hasPartialMessage() || !requests.isEmpty())) {
             receiveStartNanos = nowNanos;
         } else if (nowNanos - receiveStartNanos >= client.receiveTimeout().toNanos()) {
-            fail(new ApiError.RequestTimedOut());
+            fail(new RequestError.RequestTimedOut());
         }
     }
 
@@ -304,7 +306,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     }
 
     private ApiException evictionError() {
-        return new ApiError.Overloaded(
+        return new RequestError.Overloaded(
                         "too many bytes are being received on this broker (millrace.client.receive-memory)",
                         client.receiveMemory().bytesMax())
                 .asException();

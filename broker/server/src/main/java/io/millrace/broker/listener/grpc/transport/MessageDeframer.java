@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -92,12 +92,12 @@ final class MessageDeframer {
 
     private void readFlag(int flag) {
         if (flag > 1) {
-            throw new ApiError.InvalidRequest("message", "the compression flag must be 0 or 1, not " + flag)
+            throw new RequestError.InvalidRequest("message", "the compression flag must be 0 or 1, not " + flag)
                     .asException();
         }
         compressed = flag == 1;
         if (compressed && !gzipDeclared) {
-            throw new ApiError.InvalidRequest("grpc-encoding", "must be gzip, because a message is compressed")
+            throw new RequestError.InvalidRequest("grpc-encoding", "must be gzip, because a message is compressed")
                     .asException();
         }
     }

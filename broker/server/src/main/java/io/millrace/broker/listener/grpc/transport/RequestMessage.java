@@ -1,8 +1,9 @@
 package io.millrace.broker.listener.grpc.transport;
 
 import akka.util.ByteString;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -25,7 +26,7 @@ final class RequestMessage {
     }
 
     static ApiException tooLarge(long sizeBytes, int limitBytes) {
-        return new ApiError.MessageTooLarge("the gRPC message", sizeBytes, limitBytes).asException();
+        return new RecordError.MessageTooLarge("the gRPC message", sizeBytes, limitBytes).asException();
     }
 
     int wireBytes() {
@@ -65,6 +66,6 @@ final class RequestMessage {
     }
 
     private static ApiException invalidGzip(String reason) {
-        return new ApiError.InvalidRequest("grpc-encoding", "the message is not valid gzip: " + reason).asException();
+        return new RequestError.InvalidRequest("grpc-encoding", "the message is not valid gzip: " + reason).asException();
     }
 }

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.Operation;
@@ -123,7 +123,7 @@ final class AclHandlers {
     /** Reports each deleted rule under the filters that match it, or under the first ones if there are too many. */
     CompletionStage<DeleteAclsResponseData> delete(DeleteAclsRequestData data, KafkaRequest request) {
         if (data.filters().size() > FILTERS_MAX) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "filters", "has " + data.filters().size() + " entries; send at most " + FILTERS_MAX)
                     .asException();
         }

@@ -6,7 +6,8 @@ import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.controller.setting.Setting;
 import io.millrace.node.config.LiveSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
@@ -239,8 +240,8 @@ final class ConfigHandlers {
                         (alteration, error) -> result.apply(
                                 alteration,
                                 alteration.type() == ConfigResource.Type.BROKER.id()
-                                        ? error.mapping(ApiError.InvalidRequest.class, Errors.INVALID_REQUEST)
-                                                .mapping(ApiError.UnknownBroker.class, Errors.INVALID_REQUEST)
+                                        ? error.mapping(RequestError.InvalidRequest.class, Errors.INVALID_REQUEST)
+                                                .mapping(ClusterError.UnknownBroker.class, Errors.INVALID_REQUEST)
                                         : error));
     }
 

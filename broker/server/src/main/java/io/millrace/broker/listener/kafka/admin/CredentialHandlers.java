@@ -2,7 +2,8 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.ScramCredential;
 import io.millrace.protocol.security.ScramMechanism;
 import io.millrace.requests.request.RequestContext;
@@ -111,11 +112,11 @@ final class CredentialHandlers {
 
     private static AlterUserScramCredentialsResult altered(String user, EntryError error) {
         var result = new AlterUserScramCredentialsResult().setUser(user);
-        if (error.cause() instanceof ApiError.UnknownUser) {
+        if (error.cause() instanceof SecurityError.UnknownUser) {
             return result.setErrorCode(Errors.RESOURCE_NOT_FOUND.code())
                     .setErrorMessage("The credential to delete does not exist.");
         }
-        return result.setErrorCode(error.mapping(ApiError.InvalidRequest.class, Errors.UNACCEPTABLE_CREDENTIAL)
+        return result.setErrorCode(error.mapping(RequestError.InvalidRequest.class, Errors.UNACCEPTABLE_CREDENTIAL)
                         .code())
                 .setErrorMessage(error.message());
     }

@@ -4,6 +4,7 @@ import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import org.jspecify.annotations.Nullable;
 
@@ -41,9 +42,9 @@ record EntryError(Errors error, @Nullable String message, @Nullable ApiError cau
             return new EntryError(refusal.error, request.entryMessage(refusal::getMessage), null);
         }
         ApiError cause = request.error(thrown);
-        if (cause instanceof ApiError.InvalidRequest invalid && invalid.field().equals("settings")) {
+        if (cause instanceof RequestError.InvalidRequest invalid && invalid.field().equals("settings")) {
             return new EntryError(Errors.INVALID_CONFIG, request.entryMessage(invalid::problem), cause);
-        } else if (cause instanceof ApiError.InvalidRequest invalid
+        } else if (cause instanceof RequestError.InvalidRequest invalid
                 && invalid.field().equals("assignment")) {
             return new EntryError(Errors.INVALID_REPLICA_ASSIGNMENT, request.entryMessage(invalid::problem), cause);
         }

@@ -4,8 +4,8 @@ import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.controller.setting.Setting;
 import io.millrace.controller.setting.SettingCatalog;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
 import io.millrace.requests.Apis;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.share.KafkaShareAdminApi;
@@ -91,7 +91,7 @@ final class GroupConfigs {
     static Throwable asInvalidConfig(Throwable thrown) {
         return ApiException.unwrap(thrown) instanceof ApiException failure
                         && KafkaErrors.of(failure.error()) == Errors.INVALID_REQUEST
-                        && !(failure.error() instanceof ApiError.InvalidRequest invalid
+                        && !(failure.error() instanceof RequestError.InvalidRequest invalid
                                 && invalid.field().equals("group"))
                 ? new Refusal(Errors.INVALID_CONFIG, KafkaErrors.message(failure.error()))
                 : thrown;

@@ -2,7 +2,10 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
@@ -127,10 +130,10 @@ final class PartitionHandlers {
 
     private static Map.Entry<String, PartitionResult> elected(NamedPartition entry, EntryError error) {
         // The preferred replica can become the leader between the API's check and the transfer.
-        boolean alreadyLeads = error.cause() instanceof ApiError.LeaderNotTransferred failed && failed.alreadyLeader();
+        boolean alreadyLeads = error.cause() instanceof ClusterError.LeaderNotTransferred failed && failed.alreadyLeader();
         EntryError mapped = alreadyLeads
-                ? error.mapping(ApiError.LeaderNotTransferred.class, Errors.ELECTION_NOT_NEEDED)
-                : error.mapping(ApiError.NoLeader.class, Errors.PREFERRED_LEADER_NOT_AVAILABLE);
+                ? error.mapping(ClusterError.LeaderNotTransferred.class, Errors.ELECTION_NOT_NEEDED)
+                : error.mapping(PartitionError.NoLeader.class, Errors.PREFERRED_LEADER_NOT_AVAILABLE);
         return Map.entry(
                 entry.topic(),
                 new PartitionResult()
@@ -175,9 +178,9 @@ final class PartitionHandlers {
     /** Returns whether single targets may be at fault. The excluded errors would only repeat for each target. */
     private static boolean isRejection(EntryError outcome) {
         return outcome.error() != Errors.NONE
-                && !(outcome.cause() instanceof ApiError.NotAuthorized
-                        || outcome.cause() instanceof ApiError.OutcomeUnknown
-                        || outcome.cause() instanceof ApiError.ControllerUnavailable);
+                && !(outcome.cause() instanceof SecurityError.NotAuthorized
+                        || outcome.cause() instanceof RequestError.OutcomeUnknown
+                        || outcome.cause() instanceof ClusterError.ControllerUnavailable);
     }
 
     private CompletionStage<ReassignmentPlan> reassign(
@@ -218,7 +221,7 @@ final class PartitionHandlers {
 
     private static Map.Entry<String, ReassignablePartitionResponse> reassigned(Target target, EntryError error) {
         EntryError mapped = target.replicas() == null
-                ? error.mapping(ApiError.ReassignmentRefused.class, Errors.NO_REASSIGNMENT_IN_PROGRESS)
+                ? error.mapping(ClusterError.ReassignmentRefused.class, Errors.NO_REASSIGNMENT_IN_PROGRESS)
                 : error;
         return Map.entry(
                 target.topic(),

@@ -2,7 +2,7 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterQuotaResponse;
@@ -47,7 +47,7 @@ final class QuotaHandlers {
                 || !data.components().stream()
                         .map(ComponentData::entityType)
                         .allMatch(ClientQuotaEntity::isValidEntityType)) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "components", "may name each of the entity types user, client-id and ip once")
                     .asException();
         }
@@ -70,7 +70,7 @@ final class QuotaHandlers {
                     case DescribeClientQuotasRequest.MATCH_TYPE_EXACT -> user != null && user.equals(component.match());
                     case DescribeClientQuotasRequest.MATCH_TYPE_DEFAULT -> user == null;
                     case DescribeClientQuotasRequest.MATCH_TYPE_SPECIFIED -> true;
-                    default -> throw new ApiError.InvalidRequest("match_type", "must be 0, 1 or 2").asException();
+                    default -> throw new RequestError.InvalidRequest("match_type", "must be 0, 1 or 2").asException();
                 };
     }
 

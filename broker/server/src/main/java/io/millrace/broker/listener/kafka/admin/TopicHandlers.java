@@ -4,7 +4,8 @@ import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.config.LiveSettings;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
@@ -74,7 +75,7 @@ final class TopicHandlers {
 
     CompletionStage<CreateTopicsResponseData> createTopics(CreateTopicsRequestData data, KafkaRequest request) {
         if (data.topics().size() > CREATIONS_MAX) {
-            throw new ApiError.InvalidRequest(
+            throw new RequestError.InvalidRequest(
                             "topics", "has " + data.topics().size() + " entries; send at most " + CREATIONS_MAX)
                     .asException();
         }
@@ -84,7 +85,7 @@ final class TopicHandlers {
                 .map(count -> count > 0 ? count : live.get().defaultPartitions())
                 .sum();
         if (partitions > CREATED_PARTITIONS_MAX) {
-            throw new ApiError.PolicyViolation("the request creates " + partitions + " partitions; the limit is "
+            throw new RequestError.PolicyViolation("the request creates " + partitions + " partitions; the limit is "
                             + CREATED_PARTITIONS_MAX + ". Send smaller requests")
                     .asException();
         }
@@ -212,7 +213,7 @@ final class TopicHandlers {
                         (topic, error) -> deleted(
                                 topic,
                                 topic.name() == null
-                                        ? error.mapping(ApiError.UnknownTopic.class, Errors.UNKNOWN_TOPIC_ID)
+                                        ? error.mapping(TopicError.UnknownTopic.class, Errors.UNKNOWN_TOPIC_ID)
                                         : error))
                 .thenApply(results -> new DeleteTopicsResponseData()
                         .setResponses(new DeletableTopicResultCollection(results.iterator())));

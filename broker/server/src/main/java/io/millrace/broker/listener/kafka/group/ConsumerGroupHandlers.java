@@ -6,6 +6,8 @@ import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.requests.Apis;
 import io.millrace.requests.group.ConsumerGroupApi;
@@ -131,11 +133,11 @@ public final class ConsumerGroupHandlers {
      * APIs report it as stale.
      */
     private static short heartbeatError(ApiError error, ConsumerGroupHeartbeatRequestData data) {
-        if (error instanceof ApiError.InstanceIdInUse && data.memberEpoch() != 0) {
+        if (error instanceof GroupError.InstanceIdInUse && data.memberEpoch() != 0) {
             return Errors.FENCED_INSTANCE_ID.code();
-        } else if (error instanceof ApiError.FencedMemberEpoch) {
+        } else if (error instanceof GroupError.FencedMemberEpoch) {
             return Errors.FENCED_MEMBER_EPOCH.code();
-        } else if (error instanceof ApiError.InvalidRequest invalid) {
+        } else if (error instanceof RequestError.InvalidRequest invalid) {
             Errors code =
                     switch (invalid.field()) {
                         case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
@@ -152,7 +154,7 @@ public final class ConsumerGroupHandlers {
             ConsumerGroupDescribeRequestData data, KafkaRequest request) {
         List<String> names = data.groupIds().stream().distinct().toList();
         if (names.size() > DESCRIBED_GROUPS_MAX) {
-            throw new ApiError.InvalidRequest("group_ids", "must have at most " + DESCRIBED_GROUPS_MAX + " entries")
+            throw new RequestError.InvalidRequest("group_ids", "must have at most " + DESCRIBED_GROUPS_MAX + " entries")
                     .asException();
         }
         return KafkaCalls.each(

@@ -12,6 +12,8 @@ import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMember;
 import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.DeleteGroupRequest;
@@ -146,7 +148,7 @@ final class GroupAdminHandlers {
             return result.setErrorCode(code(error))
                     .setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)));
         }
-        return error instanceof ApiError.UnknownGroup ? result : result.setErrorCode(code(error));
+        return error instanceof GroupError.UnknownGroup ? result : result.setErrorCode(code(error));
     }
 
     CompletionStage<ListGroupsResponseData> list(ListGroupsRequestData data, KafkaRequest request) {
@@ -231,7 +233,7 @@ final class GroupAdminHandlers {
         var describe = DescribeGroupRequest.newBuilder().setGroup(group).build();
         return exists(apis.groups().describeGroup(describe, caller)).thenCompose(isAmbiguous -> {
             if (isAmbiguous) {
-                throw new ApiError.InvalidRequest("group", "names both a consumer group and a share group")
+                throw new RequestError.InvalidRequest("group", "names both a consumer group and a share group")
                         .asException();
             }
             return apis.queues().admin().forKafka().delete(group, caller);
@@ -254,7 +256,7 @@ final class GroupAdminHandlers {
                             () -> deleteGroup(group, caller),
                             done -> result,
                             error -> result.setErrorCode(
-                                    error instanceof ApiError.UnstableOffsets
+                                    error instanceof GroupError.UnstableOffsets
                                             ? Errors.NON_EMPTY_GROUP.code()
                                             : code(error)));
                 })

@@ -6,6 +6,8 @@ import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.requests.request.AccessControl;
@@ -24,9 +26,9 @@ public final class GroupCalls {
      * the only retriable code that all clients accept in all group responses.
      */
     public static short code(ApiError error) {
-        if (error instanceof ApiError.InvalidRequest invalid && invalid.field().equals("group")) {
+        if (error instanceof RequestError.InvalidRequest invalid && invalid.field().equals("group")) {
             return Errors.INVALID_GROUP_ID.code();
-        } else if (error instanceof ApiError.FencedMemberEpoch) {
+        } else if (error instanceof GroupError.FencedMemberEpoch) {
             return Errors.STALE_MEMBER_EPOCH.code();
         }
         Errors mapped = KafkaErrors.of(error);

@@ -10,6 +10,10 @@ import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.TopicError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.requests.group.GroupOffsetsApi;
 import io.millrace.requests.group.GroupOffsetsApi.FetchedPosition;
 import io.millrace.requests.group.GroupOffsetsApi.PartitionRef;
@@ -83,11 +87,11 @@ final class GroupOffsetHandlers {
     }
 
     private static short partitionCode(ApiError error, KafkaRequest request) {
-        if (error instanceof ApiError.UnknownTopic && request.version() >= TOPIC_ID_VERSION) {
+        if (error instanceof TopicError.UnknownTopic && request.version() >= TOPIC_ID_VERSION) {
             return Errors.UNKNOWN_TOPIC_ID.code();
-        } else if (error instanceof ApiError.MessageTooLarge) {
+        } else if (error instanceof RecordError.MessageTooLarge) {
             return Errors.OFFSET_METADATA_TOO_LARGE.code();
-        } else if (error instanceof ApiError.GroupNotEmpty) {
+        } else if (error instanceof GroupError.GroupNotEmpty) {
             return Errors.GROUP_SUBSCRIBED_TO_TOPIC.code();
         }
         return KafkaErrors.of(error).code();
@@ -118,7 +122,7 @@ final class GroupOffsetHandlers {
                 error -> committed(
                         data,
                         Map.of(),
-                        error instanceof ApiError.UnknownGroup && request.version() < UNKNOWN_GROUP_VERSION
+                        error instanceof GroupError.UnknownGroup && request.version() < UNKNOWN_GROUP_VERSION
                                 ? Errors.ILLEGAL_GENERATION.code()
                                 : commitCode(error),
                         request));
@@ -126,10 +130,10 @@ final class GroupOffsetHandlers {
 
     /** GroupNotEmpty means here that the commit has no member id, although the group has members. */
     private static short commitCode(ApiError error) {
-        if (error instanceof ApiError.GroupNotEmpty) {
+        if (error instanceof GroupError.GroupNotEmpty) {
             return Errors.UNKNOWN_MEMBER_ID.code();
         }
-        return error instanceof ApiError.MessageTooLarge ? Errors.INVALID_COMMIT_OFFSET_SIZE.code() : code(error);
+        return error instanceof RecordError.MessageTooLarge ? Errors.INVALID_COMMIT_OFFSET_SIZE.code() : code(error);
     }
 
     private OffsetCommitResponseData committed(
@@ -177,9 +181,9 @@ final class GroupOffsetHandlers {
 
     /** Returns the codes that Kafka's producers expect in this response. They treat most others as fatal. */
     private static short transactionCode(ApiError error) {
-        if (error instanceof ApiError.TransactionFenced || error instanceof ApiError.TransactionAborted) {
+        if (error instanceof TransactionError.TransactionFenced || error instanceof TransactionError.TransactionAborted) {
             return Errors.INVALID_PRODUCER_EPOCH.code();
-        } else if (error instanceof ApiError.FencedMemberEpoch || error instanceof ApiError.PartitionNotOwned) {
+        } else if (error instanceof GroupError.FencedMemberEpoch || error instanceof GroupError.PartitionNotOwned) {
             return Errors.ILLEGAL_GENERATION.code();
         }
         return commitCode(error);

@@ -4,6 +4,9 @@ import io.millrace.broker.listener.kafka.request.ConnectionState;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TopicError;
 import io.millrace.requests.fetch.FetchSession;
 import io.millrace.requests.fetch.LeaderReadApi;
 import io.millrace.requests.fetch.LeaderReadApi.PartitionRecords;
@@ -195,7 +198,7 @@ final class FetchHandler {
             FetchSession session, FetchRequestData data, KafkaRequest request) {
         if (isFromReplica(data)) {
             return CompletableFuture.completedFuture(
-                    session.failed(new ApiError.InvalidRequest("replica_id", "must be negative")));
+                    session.failed(new RequestError.InvalidRequest("replica_id", "must be negative")));
         }
         var options = new LeaderReadApi.Options(
                 data.maxBytes(),
@@ -217,7 +220,7 @@ final class FetchHandler {
     /** Waits briefly for the next leader of a partition that has none, unless there are records to return. */
     private CompletionStage<Void> awaitLeader(LeaderReadApi.Fetched fetched) {
         for (int i = 0; i < fetched.partitions().size() && fetched.sizeBytes() == 0; i++) {
-            if (fetched.partitions().get(i).error() instanceof ApiError.NoLeader lost) {
+            if (fetched.partitions().get(i).error() instanceof PartitionError.NoLeader lost) {
                 return routing.awaitLeader(lost.topic(), lost.partition());
             }
         }
@@ -252,9 +255,9 @@ final class FetchHandler {
         result.setHighWatermark(-1).setRecords(MemoryRecords.EMPTY);
         if (isFromReplica(data)) {
             return result.setErrorCode(Errors.CLUSTER_AUTHORIZATION_FAILED.code());
-        } else if (version >= TOPIC_IDS_VERSION && error instanceof ApiError.UnknownTopic) {
+        } else if (version >= TOPIC_IDS_VERSION && error instanceof TopicError.UnknownTopic) {
             return result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
-        } else if (error instanceof ApiError.RemoteObjectDamaged) {
+        } else if (error instanceof PartitionError.RemoteObjectDamaged) {
             // The Java consumer throws on this code. It would only log UNKNOWN_SERVER_ERROR.
             return result.setErrorCode(Errors.CORRUPT_MESSAGE.code());
         }
@@ -265,7 +268,7 @@ final class FetchHandler {
         }
         if (version >= LEADER_HINT_VERSION
                 && (code == Errors.NOT_LEADER_OR_FOLLOWER || code == Errors.FENCED_LEADER_EPOCH)
-                && error instanceof ApiError.NoLeader) {
+                && error instanceof PartitionError.NoLeader) {
             routing.metadata().leader(source.topic(), source.partition()).ifPresent(leader -> {
                 result.currentLeader().setLeaderId(leader.broker()).setLeaderEpoch(leader.epoch());
                 leaders.add(leader.broker());

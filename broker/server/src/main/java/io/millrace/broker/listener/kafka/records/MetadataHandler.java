@@ -2,8 +2,9 @@ package io.millrace.broker.listener.kafka.records;
 
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -157,7 +158,7 @@ final class MetadataHandler {
             } else if (topic.name() != null) {
                 names.add(topic.name());
             } else {
-                throw new ApiError.InvalidRequest("topics", "has an entry without a name or a topic id").asException();
+                throw new RequestError.InvalidRequest("topics", "has an entry without a name or a topic id").asException();
             }
         }
         List<Described> topics = new ArrayList<>();
@@ -197,7 +198,7 @@ final class MetadataHandler {
                     ? Errors.INVALID_TOPIC_EXCEPTION
                     : Errors.UNKNOWN_TOPIC_OR_PARTITION;
         } catch (ApiException e) {
-            if (!(request.error(e) instanceof ApiError.NotAuthorized)) {
+            if (!(request.error(e) instanceof SecurityError.NotAuthorized)) {
                 throw e;
             }
             error = Errors.TOPIC_AUTHORIZATION_FAILED;

@@ -3,6 +3,8 @@ package io.millrace.broker.listener.kafka.records;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.PartitionError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.requests.fetch.LeaderReadApi;
 import io.millrace.requests.metadata.MetadataApi;
 import io.millrace.requests.metadata.MetadataApi.CurrentLeader;
@@ -44,11 +46,11 @@ record PartitionRouting(MetadataApi metadata, TopicIds ids) {
      * is reported as NOT_LEADER_OR_FOLLOWER.
      */
     Errors readError(ApiError error, LeaderReadApi.Source source) {
-        if (error instanceof ApiError.NotAuthorized) {
+        if (error instanceof SecurityError.NotAuthorized) {
             return Errors.TOPIC_AUTHORIZATION_FAILED;
         }
         // The code says whose metadata is stale (KIP-320): the client's if it is fenced, and otherwise this broker's.
-        if (error instanceof ApiError.NoLeader && source.expectedEpoch() >= 0) {
+        if (error instanceof PartitionError.NoLeader && source.expectedEpoch() >= 0) {
             CurrentLeader leader =
                     metadata.leader(source.topic(), source.partition()).orElse(null);
             if (leader != null && source.expectedEpoch() < leader.epoch()) {

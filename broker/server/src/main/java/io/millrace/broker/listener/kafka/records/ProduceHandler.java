@@ -3,6 +3,10 @@ package io.millrace.broker.listener.kafka.records;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.SecurityError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CorruptRecordBatchException;
@@ -210,9 +214,9 @@ final class ProduceHandler {
     private CompletionStage<Void> fail(
             PartitionProduceResponse result, String topic, ApiError error, KafkaRequest request) {
         int version = request.version();
-        ApiError cause = error instanceof ApiError.MessagesRejected rejected ? rejected.first() : error;
+        ApiError cause = error instanceof RecordError.MessagesRejected rejected ? rejected.first() : error;
         Errors code = errorCode(cause, version);
-        if (error instanceof ApiError.OutcomeUnknown
+        if (error instanceof RequestError.OutcomeUnknown
                 && routing.metadata()
                         .leader(topic, result.index())
                         .filter(MetadataApi.CurrentLeader::local)
@@ -224,7 +228,7 @@ final class ProduceHandler {
         if (version < TOPIC_IDS_VERSION || code != Errors.TOPIC_AUTHORIZATION_FAILED) {
             result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(cause)));
         }
-        if (cause instanceof ApiError.InvalidRecord invalid && code != Errors.MESSAGE_TOO_LARGE) {
+        if (cause instanceof RecordError.InvalidRecord invalid && code != Errors.MESSAGE_TOO_LARGE) {
             addRecordErrors(result, invalid, request);
         }
 
@@ -243,7 +247,7 @@ final class ProduceHandler {
 
     /** Names the invalid records, so that the client can resend the rest of their batch (KIP-467). */
     private static void addRecordErrors(
-            PartitionProduceResponse result, ApiError.InvalidRecord invalid, KafkaRequest request) {
+            PartitionProduceResponse result, RecordError.InvalidRecord invalid, KafkaRequest request) {
         String message = request.entryMessage(() -> KafkaErrors.message(invalid.cause()));
         if (message != null) {
             result.recordErrors()
@@ -255,27 +259,27 @@ final class ProduceHandler {
     }
 
     private static Errors errorCode(ApiError error, int version) {
-        if (error instanceof ApiError.InvalidRecord invalid) {
+        if (error instanceof RecordError.InvalidRecord invalid) {
             return errorCode(invalid.cause(), version);
-        } else if (error instanceof ApiError.MessageTooLarge large
+        } else if (error instanceof RecordError.MessageTooLarge large
                 && large.what().equals(ProduceValidator.BATCH_IN_SEGMENT)) {
             return Errors.RECORD_LIST_TOO_LARGE;
-        } else if (error instanceof ApiError.NotAuthorized) {
+        } else if (error instanceof SecurityError.NotAuthorized) {
             Errors denied = KafkaErrors.of(error);
             return denied == Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? denied : Errors.TOPIC_AUTHORIZATION_FAILED;
-        } else if (error instanceof ApiError.TransactionAborted) {
+        } else if (error instanceof TransactionError.TransactionAborted) {
             return Errors.INVALID_PRODUCER_EPOCH; // as in Kafka; clients abort, and Kafka Streams recovers
-        } else if (error instanceof ApiError.CoordinatorUnavailable
-                || error instanceof ApiError.ConcurrentTransactions) {
+        } else if (error instanceof RequestError.CoordinatorUnavailable
+                || error instanceof TransactionError.ConcurrentTransactions) {
             return Errors.NOT_ENOUGH_REPLICAS; // as in Kafka, because not all clients retry the coordinator's codes
-        } else if (error instanceof ApiError.UnknownProducer) {
+        } else if (error instanceof RecordError.UnknownProducer) {
             return Errors.NOT_ENOUGH_REPLICAS; // The batch may have overtaken another one. All clients retry this code.
-        } else if (error instanceof ApiError.CorruptBatch corrupt) {
+        } else if (error instanceof RecordError.CorruptBatch corrupt) {
             // Clients retry CORRUPT_MESSAGE, which can only help if the bytes were damaged in transit.
             return corrupt.problem().startsWith(CorruptRecordBatchException.Reason.BAD_CRC.name())
                     ? Errors.CORRUPT_MESSAGE
                     : Errors.INVALID_RECORD;
-        } else if (error instanceof ApiError.InvalidRequest invalid) {
+        } else if (error instanceof RequestError.InvalidRequest invalid) {
             return switch (invalid.field()) {
                 case "topic" -> Errors.INVALID_TOPIC_EXCEPTION;
                 case ProduceValidator.TIMESTAMP_FIELD -> Errors.INVALID_TIMESTAMP;

@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.kafka.request;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.requests.request.RequestContext;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -50,7 +51,7 @@ public final class KafkaCalls {
             List<K> part = all.subList(from, Math.min(all.size(), from + IN_FLIGHT_MAX));
             done = done.thenCompose(previous -> {
                 if (request.isAbandoned()) {
-                    throw new ApiError.RequestTimedOut().asException();
+                    throw new RequestError.RequestTimedOut().asException();
                 }
                 long remainingMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime());
                 RequestContext context =

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka.request;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 
@@ -14,7 +15,7 @@ public final class KafkaErrors {
     private KafkaErrors() {}
 
     public static Errors of(ApiError error) {
-        if (error instanceof ApiError.NotAuthorized denied) {
+        if (error instanceof SecurityError.NotAuthorized denied) {
             return switch (Resource.Type.valueOf(denied.resourceType())) {
                 case TOPIC -> Errors.TOPIC_AUTHORIZATION_FAILED;
                 case GROUP -> Errors.GROUP_AUTHORIZATION_FAILED;

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
 import io.millrace.shaded.kafka.common.Uuid;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -38,7 +38,7 @@ public final class TopicIds {
     /** Threads may race to set the field, but they compute the same value. */
     private long clusterBits() {
         if (clusterBits == 0) {
-            String id = clusterId.get().orElseThrow(() -> new ApiError.BrokerNotReady(
+            String id = clusterId.get().orElseThrow(() -> new ClusterError.BrokerNotReady(
                             List.of("it has not joined a cluster"))
                     .asException());
             // The UUID's version bits are not zero. Without the sign bit, the Base64 form cannot start with a dash.

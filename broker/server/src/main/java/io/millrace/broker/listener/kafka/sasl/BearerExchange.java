@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -45,7 +45,7 @@ final class BearerExchange implements SaslExchange {
     }
 
     private Step challenge(Throwable cause) {
-        if (cause instanceof ApiException failure && failure.error() instanceof ApiError.NotAuthenticated invalid) {
+        if (cause instanceof ApiException failure && failure.error() instanceof SecurityError.NotAuthenticated invalid) {
             problem = invalid.problem();
             return new Step(ERROR_CHALLENGE, null);
         }

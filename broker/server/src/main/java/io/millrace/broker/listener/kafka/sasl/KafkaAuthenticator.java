@@ -7,6 +7,7 @@ import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.common.net.ClientText;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.tls.BrokerTls;
@@ -184,7 +185,7 @@ public final class KafkaAuthenticator {
                         .setSessionLifetimeMs(lifetimeMillis(step.session()));
             }
             ApiError error = request.error(thrown);
-            if (!(error instanceof ApiError.NotAuthenticated)) {
+            if (!(error instanceof SecurityError.NotAuthenticated)) {
                 request.omitResponse(); // Clients retry after a disconnect, but give up after any SASL error.
             }
             closeAfterResponse(request, "its authentication failed: " + KafkaErrors.message(error));

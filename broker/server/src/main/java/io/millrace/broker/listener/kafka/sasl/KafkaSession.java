@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +24,7 @@ final class KafkaSession implements Session {
     private Session current() {
         Session session = current;
         if (session == null) {
-            throw new ApiError.NotAuthenticated("the connection has not authenticated").asException();
+            throw new SecurityError.NotAuthenticated("the connection has not authenticated").asException();
         }
         return session;
     }

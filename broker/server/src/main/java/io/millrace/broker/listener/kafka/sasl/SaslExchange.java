@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Session;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +21,7 @@ interface SaslExchange {
 
     /** Returns the error for a message. The problem must not quote the message, which may contain a secret. */
     static ApiException invalid(String problem) {
-        return new ApiError.NotAuthenticated(problem).asException();
+        return new SecurityError.NotAuthenticated(problem).asException();
     }
 
     /** Rejects a client that asks to act as another user. An empty identity means the authenticated user. */

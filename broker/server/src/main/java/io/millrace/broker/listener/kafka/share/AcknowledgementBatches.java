@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.requests.share.SharedPartition;
 import java.util.EnumMap;
@@ -87,6 +88,6 @@ final class AcknowledgementBatches {
     /** Returns why the partition's batches must not be applied. */
     Optional<ApiError> problem(SessionPartition partition) {
         return Optional.ofNullable(problems.get(partition))
-                .map(rule -> new ApiError.InvalidRequest("acknowledgement_batches", rule));
+                .map(rule -> new RequestError.InvalidRequest("acknowledgement_batches", rule));
     }
 }

@@ -5,7 +5,7 @@ import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.GroupError;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupPartition;
@@ -110,7 +110,7 @@ final class ShareDescribeHandlers {
                                 request,
                                 () -> find(wanted.groupId(), caller),
                                 group -> offsetsOf(group.description(), wanted, caller),
-                                error -> error instanceof ApiError.UnknownGroup
+                                error -> error instanceof GroupError.UnknownGroup
                                         ? offsetsOf(ShareGroupDescription.getDefaultInstance(), wanted, caller)
                                         : new DescribeShareGroupOffsetsResponseGroup()
                                                 .setGroupId(wanted.groupId())

@@ -4,6 +4,7 @@ import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.requests.Apis;
 import io.millrace.requests.memory.ResponseMemoryPool;
@@ -69,7 +70,7 @@ final class ShareFetchHandlers {
                 && data.topics().stream()
                         .flatMap(topic -> topic.partitions().stream())
                         .anyMatch(one -> !one.acknowledgementBatches().isEmpty())) {
-            throw new ApiError.InvalidRequest("acknowledgement_batches", "must be empty in epoch 0").asException();
+            throw new RequestError.InvalidRequest("acknowledgement_batches", "must be empty in epoch 0").asException();
         }
         return inSession(
                 data.groupId(),
@@ -102,7 +103,7 @@ final class ShareFetchHandlers {
             Function<ShareSession, CompletionStage<R>> handler,
             Function<Errors, R> onError) {
         if (group == null || memberId == null) {
-            throw new ApiError.InvalidRequest("member_id", "and group_id must not be null").asException();
+            throw new RequestError.InvalidRequest("member_id", "and group_id must not be null").asException();
         }
         RequestContext caller = request.context();
         apis.queues().shares().requireMember(group, memberId, caller);
@@ -144,7 +145,7 @@ final class ShareFetchHandlers {
             if (session.partitions.size() > ShareSession.PARTITIONS_MAX) {
                 session.partitions.clear();
                 var unused = sessions.end(session, true, request.context());
-                throw new ApiError.InvalidRequest(
+                throw new RequestError.InvalidRequest(
                                 "topics",
                                 "must have at most " + ShareSession.PARTITIONS_MAX + " partitions in a session")
                         .asException();

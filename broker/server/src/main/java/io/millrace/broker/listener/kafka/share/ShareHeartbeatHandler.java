@@ -5,7 +5,7 @@ import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
 import io.millrace.requests.Apis;
 import io.millrace.requests.share.ShareSubscriber;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
@@ -48,7 +48,7 @@ final class ShareHeartbeatHandler {
                 response -> response.errorCode() == 0 ? response.setMemberId(data.memberId()) : response,
                 error -> new ShareGroupHeartbeatResponseData()
                         .setErrorCode(
-                                error instanceof ApiError.InvalidRequest
+                                error instanceof RequestError.InvalidRequest
                                         ? Errors.INVALID_REQUEST.code()
                                         : GroupCalls.code(error))
                         .setErrorMessage(KafkaErrors.message(error)));
@@ -70,7 +70,7 @@ final class ShareHeartbeatHandler {
         boolean hasTopics = data.subscribedTopicNames() != null
                 && !data.subscribedTopicNames().isEmpty();
         if (data.memberEpoch() < (hasTopics ? 0 : 1)) {
-            throw new ApiError.InvalidRequest("member_epoch", "must be -1, positive, or 0 with topics").asException();
+            throw new RequestError.InvalidRequest("member_epoch", "must be -1, positive, or 0 with topics").asException();
         } else if (data.memberEpoch() > MEMBER_EPOCH) {
             return CompletableFuture.completedFuture(
                     new ShareGroupHeartbeatResponseData().setErrorCode(Errors.FENCED_MEMBER_EPOCH.code()));

@@ -5,6 +5,8 @@ import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.requests.produce.ProduceApi;
@@ -171,12 +173,12 @@ final class ProducerHandlers {
      * @param hasFencedCode whether the request's version has PRODUCER_FENCED
      */
     static Errors code(ApiError error, boolean hasFencedCode) {
-        if (error instanceof ApiError.TransactionFenced || error instanceof ApiError.TransactionAborted) {
+        if (error instanceof TransactionError.TransactionFenced || error instanceof TransactionError.TransactionAborted) {
             return hasFencedCode ? Errors.PRODUCER_FENCED : Errors.INVALID_PRODUCER_EPOCH;
-        } else if (error instanceof ApiError.InvalidRequest invalid
+        } else if (error instanceof RequestError.InvalidRequest invalid
                 && invalid.field().equals(TransactionApi.TIMEOUT_FIELD)) {
             return Errors.INVALID_TRANSACTION_TIMEOUT;
-        } else if (error instanceof ApiError.ConcurrentTransactions) {
+        } else if (error instanceof TransactionError.ConcurrentTransactions) {
             return Errors.CONCURRENT_TRANSACTIONS;
         }
         Errors code = KafkaErrors.of(error);

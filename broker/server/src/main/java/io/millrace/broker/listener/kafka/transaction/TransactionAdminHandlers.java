@@ -6,6 +6,7 @@ import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.v1.DescribeTransactionRequest;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionPartition;
@@ -135,7 +136,7 @@ final class TransactionAdminHandlers {
     }
 
     private static DescribeTransactionsResponseData.TransactionState notDescribed(String id, ApiError error) {
-        Errors code = error instanceof ApiError.UnknownTransactionalId
+        Errors code = error instanceof TransactionError.UnknownTransactionalId
                 ? Errors.TRANSACTIONAL_ID_NOT_FOUND
                 : ProducerHandlers.code(error, true);
         return new DescribeTransactionsResponseData.TransactionState()

@@ -22,6 +22,7 @@ import io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.Invocation;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.authentication.ManualAuthenticator;
 import io.millrace.node.security.quota.VirtualQuotas;
 import io.netty.handler.codec.http2.Http2Error;
@@ -37,7 +38,7 @@ import scala.jdk.javaapi.CollectionConverters;
 @Execution(ExecutionMode.SAME_THREAD)
 class GrpcAuthenticationTest {
     private static final byte[] SMALL = message(new byte[] {1, 2, 3});
-    private static final ApiError WRONG = new ApiError.NotAuthenticated("wrong");
+    private static final ApiError WRONG = new SecurityError.NotAuthenticated("wrong");
 
     private final ManualAuthenticator authenticator = new ManualAuthenticator();
     private final EmbeddedGrpcPort port = new EmbeddedGrpcPort(MATERIALIZER, authenticator);
@@ -135,7 +136,7 @@ class GrpcAuthenticationTest {
     @Test
     void expiredCertificateEndsTheConnection() {
         int call = client.call(ECHO, SMALL);
-        authenticator.reject(new ApiError.SessionExpired("the client certificate has expired"));
+        authenticator.reject(new SecurityError.SessionExpired("the client certificate has expired"));
 
         assertThat(errorOf(call)).isEqualTo("SessionExpired");
         assertThat(client.goAway()).isEqualTo(Http2Error.NO_ERROR);

@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.RecordError;
+import io.millrace.node.error.RequestError;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -37,21 +39,21 @@ class MessageDeframerTest {
     @Test
     void oversizedMessageIsRejectedByItsLengthWhichIsUnsigned() {
         assertThat(errorOf(message(0, LIMIT + 1, new byte[0]), true))
-                .isEqualTo(new ApiError.MessageTooLarge("the gRPC message", LIMIT + 1, LIMIT));
+                .isEqualTo(new RecordError.MessageTooLarge("the gRPC message", LIMIT + 1, LIMIT));
         assertThat(errorOf(message(0, -1, new byte[0]), true))
-                .isEqualTo(new ApiError.MessageTooLarge("the gRPC message", 0xffff_ffffL, LIMIT));
+                .isEqualTo(new RecordError.MessageTooLarge("the gRPC message", 0xffff_ffffL, LIMIT));
     }
 
     @Test
     void messageThatInflatesBeyondTheLimitIsRejected() {
-        assertThat(errorOf(gzipMessage(new byte[100 * LIMIT]), true)).isInstanceOf(ApiError.MessageTooLarge.class);
+        assertThat(errorOf(gzipMessage(new byte[100 * LIMIT]), true)).isInstanceOf(RecordError.MessageTooLarge.class);
     }
 
     @Test
     void invalidCompressionIsRejected() {
-        assertThat(errorOf(message(1, 3, new byte[3]), true)).isInstanceOf(ApiError.InvalidRequest.class);
-        assertThat(errorOf(message(2, 0, new byte[0]), true)).isInstanceOf(ApiError.InvalidRequest.class);
-        assertThat(errorOf(gzipMessage(new byte[3]), false)).isInstanceOf(ApiError.InvalidRequest.class);
+        assertThat(errorOf(message(1, 3, new byte[3]), true)).isInstanceOf(RequestError.InvalidRequest.class);
+        assertThat(errorOf(message(2, 0, new byte[0]), true)).isInstanceOf(RequestError.InvalidRequest.class);
+        assertThat(errorOf(gzipMessage(new byte[3]), false)).isInstanceOf(RequestError.InvalidRequest.class);
     }
 
     @Test
@@ -67,7 +69,7 @@ class MessageDeframerTest {
                             .toArray())
                     .isEqualTo(message(new byte[0]));
         } catch (ApiException e) {
-            assertThat(e.error()).isInstanceOf(ApiError.InvalidRequest.class); // depends on the JDK
+            assertThat(e.error()).isInstanceOf(RequestError.InvalidRequest.class); // depends on the JDK
         }
     }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.node.error.ApiError;
+import io.millrace.node.error.TopicError;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.ExceptionMapper;
@@ -102,7 +102,7 @@ class EntryRunnerTest {
                 .change(
                         ENTRIES,
                         (entry, context) -> {
-                            throw new ApiError.UnknownTopic("t").asException();
+                            throw new TopicError.UnknownTopic("t").asException();
                         },
                         (entry, error) -> error.error());
 

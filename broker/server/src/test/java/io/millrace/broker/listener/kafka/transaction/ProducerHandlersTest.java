@@ -3,6 +3,9 @@ package io.millrace.broker.listener.kafka.transaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.error.TransactionError;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.List;
 import java.util.OptionalInt;
@@ -13,18 +16,18 @@ class ProducerHandlersTest {
     @Test
     void unknownOutcomesAndTemporaryFailuresAreRetried() {
         assertThat(List.<ApiError>of(
-                        new ApiError.OutcomeUnknown("__transactions", OptionalInt.of(0), "the leader has changed"),
-                        new ApiError.CoordinatorUnavailable("it is loading"),
-                        new ApiError.ControllerUnavailable("there is no producer id"),
-                        new ApiError.Overloaded("memory", 1),
-                        new ApiError.InternalServerError("incident")))
+                        new RequestError.OutcomeUnknown("__transactions", OptionalInt.of(0), "the leader has changed"),
+                        new RequestError.CoordinatorUnavailable("it is loading"),
+                        new ClusterError.ControllerUnavailable("there is no producer id"),
+                        new RequestError.Overloaded("memory", 1),
+                        new RequestError.InternalServerError("incident")))
                 .map(error -> ProducerHandlers.code(error, true))
                 .containsOnly(Errors.COORDINATOR_NOT_AVAILABLE);
     }
 
     @Test
     void timedOutTransactionIsReportedAsFencing() {
-        var timedOut = new ApiError.TransactionAborted("id", ApiError.TransactionAborted.Cause.TIMEOUT);
+        var timedOut = new TransactionError.TransactionAborted("id", TransactionError.TransactionAborted.Cause.TIMEOUT);
         assertThat(ProducerHandlers.code(timedOut, true)).isEqualTo(Errors.PRODUCER_FENCED);
         assertThat(ProducerHandlers.code(timedOut, false)).isEqualTo(Errors.INVALID_PRODUCER_EPOCH);
     }

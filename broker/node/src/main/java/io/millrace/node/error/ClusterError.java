@@ -1,0 +1,111 @@
+package io.millrace.node.error;
+
+import static io.millrace.node.error.ErrorDescription.error;
+import static io.millrace.node.error.ErrorDescription.name;
+
+import com.google.rpc.Code;
+import io.millrace.common.serialization.SerialName;
+import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.protocol.ClusterIdHeader;
+import io.millrace.protocol.v1.ErrorReason;
+import java.util.List;
+
+/** An error of the controller, or of an operation on brokers and replicas. */
+public sealed interface ClusterError extends ApiError {
+    @SerialName("unknown-broker")
+    record UnknownBroker(int broker) implements ClusterError {
+        @Override
+        public ErrorDescription describe() {
+            return error(Code.NOT_FOUND, ErrorReason.UNKNOWN_BROKER, "there is no broker " + broker)
+                    .with("broker", broker);
+        }
+    }
+
+    /**
+     * The leadership transfer failed.
+     *
+     * @param cause one of the causes that concern the transfer target
+     */
+    @SerialName("leader-not-transferred")
+    record LeaderNotTransferred(String topic, int partition, int broker, TransferFailure cause) implements ClusterError {
+        public boolean alreadyLeader() {
+            return cause == TransferFailure.ALREADY_LEADER;
+        }
+
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.LEADER_NOT_TRANSFERRED,
+                            "leadership of " + name(topic, partition) + " was not transferred to broker " + broker
+                                    + ": " + cause.text())
+                    .withPartition(topic, partition)
+                    .with("broker", broker)
+                    .with("problem", cause.name());
+        }
+    }
+
+    @SerialName("reassignment-refused")
+    record ReassignmentRefused(String problem) implements ClusterError {
+        @Override
+        public ErrorDescription describe() {
+            return error(Code.FAILED_PRECONDITION, ErrorReason.REASSIGNMENT_REFUSED, problem)
+                    .with("problem", problem);
+        }
+    }
+
+    @SerialName("voter-change-refused")
+    record VoterChangeRefused(String problem) implements ClusterError {
+        @Override
+        public ErrorDescription describe() {
+            return error(Code.FAILED_PRECONDITION, ErrorReason.VOTER_CHANGE_REFUSED, problem)
+                    .with("problem", problem);
+        }
+    }
+
+    /**
+     * The request was sent to the wrong cluster.
+     *
+     * @param expected the cluster that the request was meant for
+     * @param actual this broker's cluster
+     */
+    @SerialName("inconsistent-cluster-id")
+    record InconsistentClusterId(String expected, String actual) implements ClusterError {
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.INCONSISTENT_CLUSTER_ID,
+                            ClusterIdHeader.mismatch(expected, actual))
+                    .with("expected_cluster_id", expected)
+                    .with("cluster_id", actual);
+        }
+    }
+
+    @SerialName("controller-unavailable")
+    record ControllerUnavailable(String problem) implements ClusterError {
+        @Override
+        public ErrorDescription describe() {
+            return error(Code.UNAVAILABLE, ErrorReason.CONTROLLER_UNAVAILABLE, problem)
+                    .retry(RetryClass.AFTER_ELECTION);
+        }
+    }
+
+    @SerialName("broker-not-ready")
+    record BrokerNotReady(List<String> missing) implements ClusterError {
+        public static final BrokerNotReady STOPPING = new BrokerNotReady(List.of("it is shutting down"));
+
+        public BrokerNotReady {
+            missing = List.copyOf(missing);
+        }
+
+        @Override
+        public ErrorDescription describe() {
+            return error(
+                            Code.UNAVAILABLE,
+                            ErrorReason.BROKER_NOT_READY,
+                            "this broker is not ready: " + String.join(", ", missing))
+                    .retry(RetryClass.AFTER_STARTUP);
+        }
+    }
+}
