@@ -30,7 +30,7 @@ import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
-import io.millrace.raft.sim.HashingStateMachine;
+import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.snapshot.CompactedLogId;
 import io.millrace.raft.snapshot.SnapshotId;
 import io.millrace.raft.transport.FrameReceiver;

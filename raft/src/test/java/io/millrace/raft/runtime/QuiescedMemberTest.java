@@ -27,7 +27,7 @@ import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
-import io.millrace.raft.sim.HashingStateMachine;
+import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.transport.FrameReceiver;
 import io.millrace.raft.transport.PeerRejections;
 import io.millrace.raft.transport.PeerTransport;

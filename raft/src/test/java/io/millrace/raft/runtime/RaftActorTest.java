@@ -33,7 +33,7 @@ import io.millrace.raft.model.Role;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
-import io.millrace.raft.sim.HashingStateMachine;
+import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.transport.PeerTransport;
 import java.io.IOException;
 import java.nio.file.Files;

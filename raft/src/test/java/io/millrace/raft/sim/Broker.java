@@ -1,6 +1,7 @@
 package io.millrace.raft.sim;
 
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.sim.environment.Trace;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;

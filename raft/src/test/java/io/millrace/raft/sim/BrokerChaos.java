@@ -2,6 +2,8 @@ package io.millrace.raft.sim;
 
 import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.sim.environment.Fault;
+import io.millrace.raft.sim.environment.FaultProfile;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;

@@ -3,6 +3,8 @@ package io.millrace.raft.sim;
 import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.sim.environment.Fault;
+import io.millrace.raft.sim.environment.FaultProfile;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;

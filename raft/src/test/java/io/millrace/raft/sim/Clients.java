@@ -1,6 +1,7 @@
 package io.millrace.raft.sim;
 
 import io.millrace.raft.model.Payload;
+import io.millrace.raft.sim.model.Batches;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

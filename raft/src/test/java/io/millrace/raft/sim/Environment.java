@@ -1,5 +1,12 @@
 package io.millrace.raft.sim;
 
+import io.millrace.raft.sim.environment.FaultCounts;
+import io.millrace.raft.sim.environment.FaultProfile;
+import io.millrace.raft.sim.environment.SimulatedNetwork;
+import io.millrace.raft.sim.environment.Timeline;
+import io.millrace.raft.sim.environment.Trace;
+import io.millrace.raft.sim.model.Property;
+import io.millrace.raft.sim.model.SimulationFailure;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,6 +2,7 @@ package io.millrace.raft.sim;
 
 import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.sim.environment.FaultProfile;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;

@@ -1,6 +1,8 @@
 package io.millrace.raft.sim;
 
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.sim.environment.Fault;
+import io.millrace.raft.sim.environment.FaultProfile;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;

@@ -1,6 +1,8 @@
 package io.millrace.raft.sim;
 
 import io.millrace.raft.model.Payload;
+import io.millrace.raft.sim.model.Batches;
+import io.millrace.raft.sim.model.Property;
 import java.util.BitSet;
 
 /**

@@ -7,6 +7,8 @@ import io.millrace.raft.message.Output;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.Role;
+import io.millrace.raft.sim.model.Batches;
+import io.millrace.raft.sim.model.Property;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;

@@ -1,5 +1,8 @@
 package io.millrace.raft.sim;
 
+import io.millrace.raft.sim.environment.NodeClock;
+import io.millrace.raft.sim.environment.Timeline;
+
 /** The machine on which a member runs. In this base class, it hosts one member, which restarts after each crash. */
 class Machine {
     final NodeClock clock;

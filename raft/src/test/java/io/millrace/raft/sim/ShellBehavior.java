@@ -9,6 +9,7 @@ import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.TermHistory;
+import io.millrace.raft.sim.model.Compaction;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;

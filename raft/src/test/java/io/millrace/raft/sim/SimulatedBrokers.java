@@ -2,6 +2,12 @@ package io.millrace.raft.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.sim.environment.Fault;
+import io.millrace.raft.sim.environment.FaultProfile;
+import io.millrace.raft.sim.model.ObservableStateMachine;
+import io.millrace.raft.sim.model.Property;
+import io.millrace.raft.sim.model.Scenario;
+import io.millrace.raft.sim.model.SimulationFailure;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

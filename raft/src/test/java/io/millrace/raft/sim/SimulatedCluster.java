@@ -3,6 +3,12 @@ package io.millrace.raft.sim;
 import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
+import io.millrace.raft.sim.environment.FaultCounts;
+import io.millrace.raft.sim.environment.FaultProfile;
+import io.millrace.raft.sim.model.HashingStateMachine;
+import io.millrace.raft.sim.model.ObservableStateMachine;
+import io.millrace.raft.sim.model.Property;
+import io.millrace.raft.sim.model.Scenario;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -36,7 +42,7 @@ public final class SimulatedCluster {
     private final Chaos chaos;
     private final SplittableRandom random;
 
-    SimulatedCluster(long seed) {
+    public SimulatedCluster(long seed) {
         this(Scenario.ofSeed(seed), ShellBehavior.CORRECT, Set.of(), HashingStateMachine::new);
     }
 
@@ -257,14 +263,14 @@ public final class SimulatedCluster {
     }
 
     /** Runs until a leader is serving, and returns its id. */
-    NodeId runUntilServed() {
+    public NodeId runUntilServed() {
         withFailureReport(() -> runUntil("a leader", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> serving()
                 .isPresent()));
         return serving().orElseThrow().id();
     }
 
     /** Sends requests to the serving leader, one at a time, until one is acknowledged. */
-    void runUntilAcknowledged() {
+    public void runUntilAcknowledged() {
         withFailureReport(() -> {
             long target = world.history.acknowledgedCount() + 1;
             runUntil("an acknowledgement", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> {
@@ -280,7 +286,7 @@ public final class SimulatedCluster {
                 .findFirst();
     }
 
-    Shell shell(NodeId member) {
+    public Shell shell(NodeId member) {
         return Objects.requireNonNull(member(member).shell());
     }
 
@@ -297,24 +303,24 @@ public final class SimulatedCluster {
         return world.trace.hash();
     }
 
-    long acknowledgedCount() {
+    public long acknowledgedCount() {
         return world.history.acknowledgedCount();
     }
 
-    long readCount() {
+    public long readCount() {
         return world.history.readCount();
     }
 
-    long virtualMicros() {
+    public long virtualMicros() {
         return world.timeline.nowMicros();
     }
 
-    long eventCount() {
+    public long eventCount() {
         return world.timeline.eventCount();
     }
 
     /** Returns how many times a member has quiesced. */
-    long quiesceCount() {
+    public long quiesceCount() {
         return world.quiesceCount;
     }
 

@@ -11,6 +11,8 @@ import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.Role;
 import io.millrace.raft.runtime.RaftEvent;
+import io.millrace.raft.sim.model.ObservableStateMachine;
+import io.millrace.raft.sim.model.Property;
 import io.millrace.raft.snapshot.Snapshot;
 import java.util.ArrayDeque;
 import java.util.Iterator;

@@ -1,5 +1,9 @@
 package io.millrace.raft.sim;
 
+import io.millrace.raft.sim.model.HashingStateMachine;
+import io.millrace.raft.sim.model.Property;
+import io.millrace.raft.sim.model.Scenario;
+import io.millrace.raft.sim.model.SimulationFailure;
 import java.util.Set;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;

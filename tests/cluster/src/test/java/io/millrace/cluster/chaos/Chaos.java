@@ -6,6 +6,8 @@ import io.millrace.cluster.chaos.audit.Audit;
 import io.millrace.cluster.chaos.audit.Availability;
 import io.millrace.cluster.chaos.audit.Availability.Outage;
 import io.millrace.cluster.chaos.audit.Gaps.Gap;
+import io.millrace.cluster.proxy.NetworkProxy;
+import io.millrace.cluster.proxy.ProxiedCluster;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

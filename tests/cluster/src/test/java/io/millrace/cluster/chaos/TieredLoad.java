@@ -8,6 +8,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.proxy.StoreProxy;
 import io.millrace.objectstore.SeaweedServer;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;

@@ -1,0 +1,193 @@
+package io.millrace.raft.sim.environment;
+
+import io.millrace.raft.message.Input;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Role;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The latest events for failure reports, and a hash of all events for comparing runs. Lines are formatted only on
+ * request.
+ */
+public final class Trace {
+    private static final int LINES = 80;
+
+    /**
+     * The state of a member after an event.
+     *
+     * @param group the name of the group, or empty if the simulation has only one
+     */
+    public record MemberState(String group, Role role, long term, long lastIndex, long durableIndex, long commitIndex) {
+        @Override
+        public String toString() {
+            return (group.isEmpty() ? "" : group + " ") + role.name().toLowerCase(Locale.ROOT) + " term " + term
+                    + " log " + lastIndex + " disk " + durableIndex + " commit " + commitIndex;
+        }
+    }
+
+    /** The status of a member, as shown in its column. */
+    public enum Lane {
+        UP,
+        PAUSED,
+        DOWN
+    }
+
+    /** A lost message. */
+    public record Lost(Message message) {}
+
+    /**
+     * One event.
+     *
+     * @param lanes the status of all members at that time
+     */
+    public record Line(
+            long micros,
+            @Nullable NodeId node,
+            char mark,
+            Object event,
+            @Nullable MemberState state,
+            Map<NodeId, Lane> lanes) {}
+
+    private static final char EVENT_MARK = '●';
+    public static final char START_MARK = '▲';
+    public static final char STOP_MARK = '✗';
+    public static final char FAULT_MARK = '■';
+
+    private final Timeline timeline;
+    private final @Nullable Line[] lines = new Line[LINES];
+    private int count;
+    private long hash;
+    /** Copied on write, so that lines can share it. */
+    private Map<NodeId, Lane> lanes = Map.of();
+
+    public Trace(Timeline timeline) {
+        this.timeline = timeline;
+    }
+
+    /** Records a step of a member and its resulting state. */
+    public void at(NodeId node, Object event, MemberState state) {
+        at(node, EVENT_MARK, event, state);
+    }
+
+    public void at(NodeId node, char mark, Object event, MemberState state) {
+        add(new Line(timeline.nowMicros(), node, mark, event, state, lanes));
+        mix(state.role().name().hashCode() + ((long) node.value() << 32));
+        mix(state.term());
+        mix(state.lastIndex() + (state.durableIndex() << 20) + (state.commitIndex() << 40));
+    }
+
+    /** Records a fault that affects a member, which may be down. */
+    public void fault(NodeId node, Object event) {
+        add(new Line(timeline.nowMicros(), node, FAULT_MARK, event, null, lanes));
+    }
+
+    public void lost(Message message) {
+        global(new Lost(message));
+    }
+
+    /** Records an event that is not specific to one member. */
+    public void global(Object event) {
+        add(new Line(timeline.nowMicros(), null, ' ', event, null, lanes));
+    }
+
+    /** Sets the status of a member. */
+    public void lane(NodeId node, Lane lane) {
+        Map<NodeId, Lane> changed = new TreeMap<>(lanes);
+        changed.put(node, lane);
+        lanes = changed;
+    }
+
+    private void add(Line line) {
+        lines[count++ % LINES] = line;
+        mix(line.micros());
+    }
+
+    private void mix(long value) {
+        hash = Hashing.mix(hash, value);
+    }
+
+    public int count() {
+        return count;
+    }
+
+    public long hash() {
+        return hash;
+    }
+
+    /** Returns the latest events as a {@link SequenceChart}. */
+    @Override
+    public String toString() {
+        List<Line> last = new ArrayList<>();
+        for (int i = Math.max(0, count - LINES); i < count; i++) {
+            Line line = lines[i % LINES];
+            if (line != null) {
+                last.add(line);
+            }
+        }
+        return SequenceChart.of(last);
+    }
+
+    public static String describe(Object event) {
+        if (event instanceof Input.Received received) {
+            return describe(received.message());
+        } else if (event instanceof Lost lost) {
+            return describe(lost.message()) + " is lost";
+        } else if (event instanceof Input.Sent sent) {
+            return sent.lastIndex() < sent.firstIndex()
+                    ? "nothing to send to " + sent.to()
+                    : "sent " + sent.firstIndex() + " to " + sent.lastIndex() + " to " + sent.to();
+        } else if (event instanceof Message message) {
+            return message.from() + "→" + message.to() + " "
+                    + message.getClass().getSimpleName() + " term " + message.term() + details(message);
+        } else if (event instanceof Input.Durable durable) {
+            return "durable up to " + describe(durable.position()) + " (epoch " + durable.logEpoch() + ")";
+        } else if (event instanceof Input.Propose propose) {
+            return "propose " + propose.payloads().size();
+        } else if (event instanceof Input.TimePassed) {
+            return "time passed";
+        }
+        return event.toString();
+    }
+
+    private static String describe(LogPosition position) {
+        return position.index() + "@" + position.term();
+    }
+
+    private static String details(Message message) {
+        if (message instanceof Message.AppendRequest append) {
+            return " after " + describe(append.previous()) + " +"
+                    + append.entries().size() + " commit " + append.commitIndex();
+        } else if (message instanceof Message.LeadershipProbe probe) {
+            return " round " + probe.round();
+        } else if (message instanceof Message.LeadershipConfirmed confirmed) {
+            return " round " + confirmed.round();
+        } else if (message instanceof Message.Quiesce quiesce) {
+            return " at " + describe(quiesce.last());
+        } else if (message instanceof Message.AppendAccepted accepted) {
+            return " up to " + accepted.matchIndex();
+        } else if (message instanceof Message.AppendRejected rejected) {
+            return " at " + rejected.previousIndex() + " hint " + describe(rejected.hint());
+        } else if (message instanceof Message.InstallSnapshot install) {
+            return " " + describe(install.snapshot().position()) + " bytes from " + install.offset() + " +"
+                    + install.chunk().sizeBytes() + " of " + install.snapshot().sizeBytes();
+        } else if (message instanceof Message.SnapshotReceived received) {
+            return " " + describe(received.snapshot().position()) + " has " + received.bytes();
+        } else if (message instanceof Message.VoteRequest request) {
+            return " log " + describe(request.lastPosition());
+        } else if (message instanceof Message.PreVoteRequest request) {
+            return " log " + describe(request.lastPosition());
+        } else if (message instanceof Message.VoteResponse response) {
+            return response.granted() ? " granted" : " refused";
+        } else if (message instanceof Message.PreVoteResponse response) {
+            return response.granted() ? " granted" : " refused";
+        }
+        return "";
+    }
+}

@@ -1,0 +1,63 @@
+package io.millrace.raft.sim.run;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.raft.sim.Rotation;
+import io.millrace.raft.sim.SimulatedCluster;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Checks that a Raft group satisfies all properties under random faults. */
+class SimulationTest {
+    private static final long STEPS = 10_000;
+    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 1_000);
+    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final int THREADS = Math.min(2, Runtime.getRuntime().availableProcessors());
+
+    @Test
+    @Tag("rotated")
+    void everySeedSatisfiesAllPropertiesAndRecovers() throws InterruptedException {
+        Long only = Long.getLong("sim.seed");
+        long first = only == null ? FIRST : only;
+        long last = only == null ? FIRST + SEEDS - 1 : only;
+        long startNanos = System.nanoTime();
+        Simulation simulation = new Simulation(SimulatedCluster::new, first, STEPS);
+        simulation.run(last, THREADS, () -> false).ifPresent(failure -> {
+            throw new AssertionError("seed " + failure.seed(), failure.cause());
+        });
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
+        simulation.totals(totals -> {
+            System.out.printf(
+                    "%d seeds, %d events, %.1f h of virtual time, %d requests acknowledged, %d reads, "
+                            + "%d times quiesced, %.1f s, %.0f events/s%n%s%n",
+                    totals.seeds,
+                    totals.events,
+                    totals.virtualHours(),
+                    totals.acknowledged,
+                    totals.reads,
+                    totals.quiesceCount,
+                    seconds,
+                    totals.events / seconds,
+                    totals.faults.toMap());
+            assertThat(totals.acknowledged).isPositive();
+            assertThat(totals.reads).isPositive();
+            assertThat(totals.quiesceCount).isPositive();
+            return totals;
+        });
+    }
+
+    @Test
+    void sameSeedGivesSameHistory() {
+        for (long seed = 1; seed <= 20; seed++) {
+            assertThat(historyOf(seed)).as("seed %s", seed).isEqualTo(historyOf(seed));
+        }
+        assertThat(historyOf(1)).isNotEqualTo(historyOf(2));
+    }
+
+    private static long historyOf(long seed) {
+        SimulatedCluster cluster = new SimulatedCluster(seed);
+        cluster.run(4_000);
+        return cluster.traceHash();
+    }
+}

@@ -1,0 +1,74 @@
+package io.millrace.raft.sim.run;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.raft.sim.Rotation;
+import io.millrace.raft.sim.ShellBehavior;
+import io.millrace.raft.sim.SimulatedCluster;
+import io.millrace.raft.sim.environment.Fault;
+import io.millrace.raft.sim.environment.FaultProfile;
+import io.millrace.raft.sim.model.HashingStateMachine;
+import io.millrace.raft.sim.model.Scenario;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Simulates power failures in groups that acknowledge records before the fsync (decision 013). At any time, at most a
+ * minority of the voters is down or missing acknowledged records, and a member restarts only after the others have
+ * elected a leader. Under these conditions, all properties must hold as they do with flushed records.
+ */
+@Tag("slow")
+class UnflushedRecordsTest {
+    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 150) / 3;
+    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
+    private static final long EVENTS = 10_000;
+    private static final int THREADS = 2;
+    private static final long NEVER_MICROS = 1L << 50;
+
+    /** Excludes slow disks, with which an election can take longer than a reboot. */
+    private static final FaultProfile POWER = new FaultProfile(
+            "power",
+            new FaultProfile.Network(0.01, 0.01, 0, 5_000, 0, true),
+            0,
+            0.03,
+            1_000_000,
+            Map.of(
+                    Fault.POWER_FAILURE,
+                    4,
+                    Fault.PREFIX_TRUNCATION_REQUESTED,
+                    2,
+                    Fault.CHANGE_REQUESTED,
+                    2,
+                    Fault.TRANSFER_REQUESTED,
+                    1,
+                    Fault.CAMPAIGN,
+                    1));
+
+    private static SimulatedCluster cluster(long seed) {
+        Scenario scenario = Scenario.ofSeed(seed, seed % 7 < 2 ? 5 : 3);
+        ShellBehavior unflushed = new ShellBehavior() {
+            @Override
+            long flushDelayMicros() {
+                return seed % 2 == 0 ? 1_000_000 : NEVER_MICROS;
+            }
+        };
+        return new SimulatedCluster(
+                scenario.onBrokers(POWER, scenario.proposeEveryMicros()),
+                unflushed,
+                Set.of(),
+                HashingStateMachine::new);
+    }
+
+    @Test
+    @Tag("rotated")
+    void groupKeepsRecordsLostByMinority() throws InterruptedException {
+        Simulation simulation = new Simulation(UnflushedRecordsTest::cluster, FIRST, EVENTS);
+        assertThat(simulation.run(FIRST + SEEDS - 1, THREADS, () -> false).map(Simulation.Failure::cause))
+                .isEmpty();
+        assertThat(simulation.<Long>totals(totals -> totals.faults.toMap().getOrDefault(Fault.UNFLUSHED_LOST, 0L)))
+                .isGreaterThan(SEEDS);
+    }
+}

@@ -1,0 +1,135 @@
+package io.millrace.cluster.upgrade;
+
+import static io.millrace.cluster.upgrade.UpgradedCluster.IDS;
+
+import io.millrace.client.common.MillraceException;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.chaos.GroupMembers;
+import io.millrace.cluster.chaos.Load;
+import io.millrace.cluster.chaos.QueueLoad;
+import io.millrace.cluster.chaos.Transfers;
+import io.millrace.cluster.chaos.audit.Audit;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** A rolling upgrade, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
+final class RollingUpgrade {
+    private static final int PARTITIONS = 3;
+    private static final int RECORDS_PER_SECOND = 12;
+
+    /** The default rates saturate two cores, and a broker then takes a minute to restart. */
+    private static final Duration BURST_INTERVAL = Duration.ofSeconds(2);
+
+    private final UpgradedCluster cluster;
+    private final List<String> addresses;
+    private int restarts;
+
+    RollingUpgrade(UpgradedCluster cluster) {
+        this.cluster = cluster;
+        this.addresses = cluster.brokers.addresses();
+    }
+
+    void run(Path directory) throws Exception {
+        cluster.bootstrap();
+        cluster.checkConfig(1);
+        Optional<Path> caFile = Optional.of(cluster.brokers.security().caFile());
+        try (Load load = new Load(addresses, caFile, PARTITIONS, 3);
+                QueueLoad queues = new QueueLoad(addresses, caFile);
+                Transfers transfers = new Transfers(directory, addresses, caFile, 1, false);
+                GroupMembers group = new GroupMembers(directory, addresses, caFile, 1)) {
+            queues.setInterval(BURST_INTERVAL);
+            transfers.setInterval(BURST_INTERVAL);
+            queues.create(3);
+            transfers.start(3);
+            group.start(1, PARTITIONS);
+            queues.start();
+            transfers.startInput();
+            queues.awaitRunning();
+            load.start(RECORDS_PER_SECOND);
+            cluster.awaitHealthy();
+            cluster.log("the workloads are running");
+
+            upgradeTwice(load);
+            cluster.useLevel2(Load.topic());
+
+            transfers.stopFaultsAndInput();
+            queues.stopInput();
+            load.stop();
+            cluster.log(load.acknowledged() + " of " + load.sent() + " records were acknowledged");
+            cluster.checkEqual("failed sends", load.failures(), Map.of());
+            for (int partition = 0; partition < PARTITIONS; partition++) {
+                Audit.Findings found = load.audit(partition);
+                cluster.check(found.isOk(), "partition " + partition + ": " + found);
+            }
+            group.awaitAll(load.sentByPartition());
+            cluster.check(group.report(load.sentByPartition()), "the audit of the group failed");
+            cluster.checkEqual("problems of transactions", transfers.finish(), List.of());
+            cluster.checkEqual("problems of queues", queues.finish(), List.of());
+        }
+        cluster.checkLogs();
+        cluster.checkOldBuildIsRefused(/* alsoWithoutData= */ true);
+    }
+
+    /** The oldest member is the controller, so the first check meets an old controller, and the second a new one. */
+    private void upgradeTwice(Load load) throws Exception {
+        restart(1, Step.UPGRADE, load);
+        checkLevel2IsRefused(1, "remote.storage.enable");
+        restart(2, Step.UPGRADE, load);
+        restart(3, Step.UPGRADE, load);
+        restart(1, Step.ROLL_BACK, load);
+        checkLevel2IsRefused(2, "need feature level 2");
+        restart(2, Step.KILL_AND_ROLL_BACK, load);
+        restart(3, Step.ROLL_BACK, load);
+        for (int id : IDS) {
+            restart(id, Step.UPGRADE, load);
+        }
+    }
+
+    private enum Step {
+        UPGRADE,
+        ROLL_BACK,
+        /** Leaves the recovery of the new build's logs to the old build. */
+        KILL_AND_ROLL_BACK
+    }
+
+    private void restart(int id, Step step, Load load) throws Exception {
+        long beginNanos = System.nanoTime();
+        if (step == Step.KILL_AND_ROLL_BACK) {
+            cluster.brokers.kill(id);
+        } else {
+            cluster.stop(id);
+        }
+        if (step == Step.UPGRADE) {
+            cluster.startNew(id);
+        } else {
+            cluster.startOld(id);
+        }
+        cluster.awaitHealthy();
+        // Each mix of builds must change the metadata, and replicate from the restarted broker.
+        cluster.client.admin().createTopic("restart-" + ++restarts, 1, 3);
+        ProcessCluster.await("broker " + id + " leads a partition", () -> tryToTransferLeadership(id));
+        load.awaitAcknowledged(2);
+        cluster.log("%s broker %d: the longest gap between acknowledgments was %.0f ms"
+                .formatted(step, id, load.longestGapMillis(beginNanos, System.nanoTime())));
+    }
+
+    private boolean tryToTransferLeadership(int id) {
+        try {
+            cluster.client.admin().transferLeader(Load.topic(), 0, id);
+            return true;
+        } catch (MillraceException e) {
+            cluster.log("retrying: " + e.getMessage());
+            return false;
+        }
+    }
+
+    private void checkLevel2IsRefused(int newBroker, String tieringError) throws Exception {
+        String through = " -b " + addresses.get(newBroker - 1);
+        cluster.expect(1, "supports only level 1", "cluster features upgrade" + through);
+        cluster.expect(1, tieringError, "topic create early --config remote.storage.enable=true" + through);
+        cluster.expect(1, "need feature level 2", "schema register early" + through, cluster.schemaFile());
+    }
+}
