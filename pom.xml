@@ -37,6 +37,8 @@
     <module>testkit</module>
     <module>client/connectors</module>
     <module>samples</module>
+    <module>tests/integration</module>
+    <module>tests/docs</module>
     <module>tests/cluster</module>
     <module>tests/benchmarks</module>
     <module>deploy/distribution</module>

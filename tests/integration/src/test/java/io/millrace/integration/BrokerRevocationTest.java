@@ -1,0 +1,73 @@
+package io.millrace.integration;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.protocol.security.CertificateId;
+import io.millrace.protocol.security.Pem;
+import io.millrace.protocol.security.SecurityDirectory;
+import io.millrace.protocol.security.TlsStores;
+import io.millrace.testkit.EmbeddedCluster;
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Tag("slow")
+@Timeout(180)
+class BrokerRevocationTest {
+    @Test
+    void revokedBrokerIsDisconnectedUntilItHasANewCertificate() throws Exception {
+        try (EmbeddedCluster cluster =
+                EmbeddedCluster.startSecure(3, Map.of("millrace.security.tls.reload-interval", "100 ms"))) {
+            SecurityDirectory files = cluster.securityFiles();
+            SecurityAdmin security = cluster.client().security();
+            for (int id = 1; id <= 3; id++) {
+                CertificateId inUse = certificateOf(files, id);
+                assertThatThrownBy(() -> security.revokeCertificate(inUse, false))
+                        .hasMessageContaining("in use by broker " + id);
+            }
+
+            security.revokeCertificate(certificateOf(files, 3), true);
+            awaitHealth(cluster, 3, health -> health.contains("CERTIFICATE_REVOKED"));
+            awaitHealth(cluster, 1, health -> health.contains("BROKER_DOWN"));
+
+            files.renewBroker(3, List.of("127.0.0.1", "localhost"), Duration.ofDays(100));
+            awaitHealth(cluster, 3, health -> !health.contains("CERTIFICATE_REVOKED"));
+            awaitHealth(cluster, 1, health -> !health.contains("BROKER_DOWN"));
+        }
+    }
+
+    private static CertificateId certificateOf(SecurityDirectory files, int brokerId) throws IOException {
+        return CertificateId.of(
+                Pem.readCertificates(files.brokerCertificateFile(brokerId)).get(0));
+    }
+
+    private static void awaitHealth(EmbeddedCluster cluster, int brokerId, Predicate<String> condition)
+            throws Exception {
+        var authorities = Pem.readCertificates(cluster.securityFiles().caFile());
+        HttpClient client = HttpClient.newBuilder()
+                .sslContext(TlsStores.context(Optional.empty(), authorities))
+                .build();
+        byte[] credentials = ("admin:" + cluster.adminCredentials().password()).getBytes(StandardCharsets.UTF_8);
+        HttpRequest request = HttpRequest.newBuilder(cluster.http(brokerId).resolve("/api/v1/health"))
+                .header("Authorization", "Basic " + Base64.getEncoder().encodeToString(credentials))
+                .build();
+        while (!condition.test(
+                client.send(request, HttpResponse.BodyHandlers.ofString()).body())) {
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+        }
+    }
+}

@@ -1,0 +1,88 @@
+package io.millrace.integration;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testkit.EmbeddedCluster;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Tests the Java client on a compacted partition that has gaps, including one at its end. */
+@Tag("slow")
+@Timeout(180)
+class CompactedTopicClientTest {
+    private static final String TOPIC = "table";
+    private static final long END = 5;
+
+    @Test
+    void readerAndGroupConsumerReachTheEnd() {
+        try (EmbeddedCluster cluster = EmbeddedCluster.start(1, Map.of("millrace.cleanup-interval", "1s"));
+                MillraceClient client = cluster.client()) {
+            client.admin()
+                    .createTopic(
+                            TOPIC,
+                            1,
+                            1,
+                            Map.of("cleanup.policy", "compact", "delete.retention.ms", "0", "segment.ms", "1"));
+            try (Producer producer = client.newProducer()) {
+                for (String key : List.of("x", "a", "x", "b")) {
+                    var unused = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8(key), Bytes.utf8("value")));
+                }
+                producer.flush();
+                producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("x"), null)).join();
+            }
+            PartitionReader reader = client.reader(TOPIC, 0);
+            FetchedRecords fetched;
+            do {
+                reader.fetch(END, new FetchOptions(1 << 20, 1, Duration.ofMillis(50)))
+                        .join();
+                fetched = reader.fetch(0, new FetchOptions(1 << 20, 1, Duration.ZERO))
+                        .join();
+            } while (fetched.nextOffset() < END || fetched.records().size() > 2);
+            assertThat(fetched.records()).extracting(StoredRecord::offset).containsExactly(1L, 3L);
+            assertThat(LongStream.range(0, END))
+                    .map(offset -> client.admin()
+                            .traceMessage(reader.partition(), offset)
+                            .status())
+                    .containsExactly("COMPACTED", "FOUND", "COMPACTED", "FOUND", "COMPACTED");
+            assertThat(client.admin()
+                            .traceKey(TOPIC, OptionalInt.empty(), Bytes.utf8("x"))
+                            .status())
+                    .isEqualTo("KEY_NOT_FOUND");
+
+            try (Consumer consumer =
+                    client.newConsumer(ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("readers")))) {
+                consumer.subscribe(List.of(TOPIC));
+                List<Long> offsets = new ArrayList<>();
+                while (consumer.assignment().isEmpty()
+                        || consumer.position(reader.partition()).orElse(0) < END) {
+                    consumer.poll(Duration.ofMillis(50)).forEach(record -> offsets.add(record.offset()));
+                }
+                assertThat(offsets).containsExactly(1L, 3L);
+                assertThat(client.admin().traceMessage(reader.partition(), 1).consumerGroups())
+                        .hasSize(1);
+                consumer.commitSync();
+                assertThat(consumer.committed(List.of(reader.partition())).values())
+                        .singleElement()
+                        .satisfies(committed -> assertThat(committed.offset()).isEqualTo(END));
+            }
+        }
+    }
+}

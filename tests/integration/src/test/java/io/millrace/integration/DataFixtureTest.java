@@ -1,0 +1,317 @@
+package io.millrace.integration;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.TransactionDescription;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testkit.EmbeddedCluster;
+import io.millrace.testkit.StoppedClusters;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import java.util.zip.ZipOutputStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Opens a data directory of each supported feature level, as the release that introduced the level wrote it. If this
+ * test fails, users cannot upgrade: fix the code, and never replace a released fixture.
+ */
+@Tag("slow")
+@Timeout(120)
+class DataFixtureTest {
+    private static final TopicPartition ORDERS = new TopicPartition("orders", 0);
+    private static final String STORE_URL = "millrace.remote-storage.url";
+    private static final long TIMESTAMP_MILLIS = 1_700_000_000_000L;
+    private static final Duration POLL = Duration.ofMillis(100);
+    private static final Map<String, String> SETTINGS =
+            Map.of("millrace.cleanup-interval", "1s", "millrace.cluster.metadata-log-size", "4KiB");
+
+    static IntStream levels() {
+        return IntStream.rangeClosed(FeatureRange.SUPPORTED.min(), FeatureRange.SUPPORTED.max());
+    }
+
+    @ParameterizedTest
+    @MethodSource("levels")
+    void fixtureKeepsItsContents(int level, @TempDir Path store, @TempDir Path backup) throws IOException {
+        try (EmbeddedCluster cluster =
+                        StoppedClusters.create(Map.of(STORE_URL, store.toUri().toString()));
+                MillraceClient client = cluster.client()) {
+            unzip(fixture(level), StoppedClusters.dataDirectory(cluster));
+            if (level >= FeatureRange.TIERED_STORAGE) {
+                unzip(storeFixture(level), store);
+            }
+            cluster.startBroker(1);
+
+            assertThat(client.admin().describeFeatures().level()).isEqualTo(level);
+            checkRecords(client);
+            checkGroups(client);
+            checkScheduledMessage(client);
+
+            try (TransactionalProducer producer = client.transactionalProducer("payer")) {
+                producer.inTransaction(transaction ->
+                        transaction.send(record("orders", "eu", "new")).join());
+            }
+            assertThat(read(client, "routed", 3)).containsExactly("0:a", "1:c", "2:new");
+            if (level < FeatureRange.SCHEMAS) {
+                assertThat(client.schemas().list("", true)).isEmpty();
+                assertThatThrownBy(() -> client.schemas().alterSettings("", Map.of("mode", "IMPORT"), List.of(), false))
+                        .hasMessageContaining("features upgrade");
+            }
+            if (level < FeatureRange.COMMIT_PAUSE) {
+                checkBackupWithoutPause(cluster, client, backup);
+            }
+            checkTiering(client, level);
+        }
+    }
+
+    @Test
+    void brokerWithoutAStoreRefusesTieredTopics() throws IOException {
+        try (EmbeddedCluster cluster = StoppedClusters.create(Map.of())) {
+            unzip(fixture(FeatureRange.TIERED_STORAGE), StoppedClusters.dataDirectory(cluster));
+            assertThatThrownBy(() -> cluster.startBroker(1)).hasMessageContainingAll("payments is tiered", STORE_URL);
+        }
+    }
+
+    private static void checkBackupWithoutPause(EmbeddedCluster cluster, MillraceClient client, Path backup) {
+        assertThatThrownBy(() -> client.backups().exportSnapshot(POLL, entry -> {}))
+                .hasMessageContaining("features upgrade");
+        var out = new ByteArrayOutputStream();
+        var environment = Map.of("XDG_CONFIG_HOME", backup.toString());
+        var console =
+                new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
+        MillraceCli.run(console, "backup", "create", "--to", backup.toString(), "-b", cluster.bootstrap());
+        assertThat(out.toString(UTF_8)).contains("can be partial", "features upgrade", "created restore point 1");
+    }
+
+    private static void checkRecords(MillraceClient client) {
+        assertThat(read(client, "orders", 3)).containsExactly("0:a", "1:b", "2:c");
+        StoredRecord first = client.reader("orders", 0)
+                .fetch(0, FetchOptions.DEFAULT)
+                .join()
+                .records()
+                .get(0);
+        assertThat(first.key()).isEqualTo(Bytes.utf8("eu"));
+        assertThat(first.timestampMillis()).isEqualTo(TIMESTAMP_MILLIS);
+        assertThat(first.headers()).containsExactly(new Header("origin", Bytes.utf8("fixture")));
+        assertThat(read(client, "table", 3)).containsExactly("0:kept", "2:latest");
+        assertThat(read(client, "payments", 4)).containsExactly("2:committed");
+        assertThat(client.admin().listTransactions())
+                .extracting(TransactionDescription::transactionalId)
+                .containsExactly("payer");
+    }
+
+    private static void checkTiering(MillraceClient client, int level) {
+        if (level < FeatureRange.TIERED_STORAGE) {
+            assertThatThrownBy(() -> client.admin().alterTopic("payments", TieredRestoreTest.TIERED, List.of()))
+                    .hasMessageContaining("features upgrade");
+            client.admin().upgradeFeatures(FeatureRange.TIERED_STORAGE);
+            tierPayments(client);
+        }
+        TieredRestoreTest.awaitOnlyRemote(client, "payments", 4);
+        assertThat(read(client, "payments", 4)).containsExactly("2:committed");
+    }
+
+    private static void tierPayments(MillraceClient client) {
+        client.admin().alterTopic("payments", TieredRestoreTest.TIERED, List.of());
+        TieredRestoreTest.awaitOnlyRemote(client, "payments", 4);
+    }
+
+    private static void checkGroups(MillraceClient client) {
+        try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("billing"))) {
+            assertThat(consumer.committed(List.of(ORDERS)).values())
+                    .extracting(OffsetAndMetadata::offset)
+                    .containsExactly(2L);
+        }
+        try (QueueConsumer queue = client.queue("workers", "orders")) {
+            assertThat(receive(queue).record().offset()).isEqualTo(2);
+        }
+    }
+
+    /** The message became due while the broker was stopped, unless this clock is behind the generator's. */
+    private static void checkScheduledMessage(MillraceClient client) {
+        if (client.scheduler().list("reminders", 1).stream()
+                .noneMatch(message -> message.deliverAt().isAfter(Instant.now()))) {
+            assertThat(read(client, "reminders", 1)).containsExactly("0:due");
+        }
+    }
+
+    /** Writes the fixture of the highest level. It fails if that file exists. */
+    @Test
+    @EnabledIfSystemProperty(named = "millrace.fixture.generate", matches = "true")
+    void generate(@TempDir Path store) throws IOException {
+        int level = FeatureRange.SUPPORTED.max();
+        Map<String, String> settings = new HashMap<>(SETTINGS);
+        settings.put(STORE_URL, store.toUri().toString());
+        try (EmbeddedCluster cluster = EmbeddedCluster.start(1, settings);
+                MillraceClient client = cluster.client()) {
+
+            for (String topic : List.of("orders", "routed", "payments", "reminders")) {
+                client.admin().createTopic(topic, 1, 1);
+            }
+            for (int i = 0; i < 20; i++) { // grows the metadata log until a snapshot holds the topics above
+                client.admin().alterTopic("orders", Map.of("segment.bytes", Integer.toString(100_000 + i)), List.of());
+            }
+            client.routes().create("europe", "orders", "routed", "key == 'eu'", true);
+            writeOrders(client);
+            writeTransactions(client);
+            tierPayments(client);
+            writeCompactedTopic(client);
+            assertThat(read(client, "routed", 2)).hasSize(2);
+            Instant due = client.scheduler()
+                    .schedule(ProducerRecord.of("reminders", Bytes.utf8("due")), Duration.ofSeconds(20))
+                    .join()
+                    .deliverAt();
+            cluster.stopBroker(1);
+
+            assertThat(due).as("the message must still be pending").isInTheFuture();
+            zip(StoppedClusters.dataDirectory(cluster), fixture(level));
+            zip(store, storeFixture(level));
+        }
+    }
+
+    /** Both groups finish the first two of three records. */
+    private static void writeOrders(MillraceClient client) {
+        try (Producer producer = client.newProducer()) {
+            producer.send(record("orders", "eu", "a")
+                            .withTimestamp(TIMESTAMP_MILLIS)
+                            .withHeader("origin", Bytes.utf8("fixture")))
+                    .join();
+            producer.send(record("orders", "us", "b")).join();
+            try (QueueConsumer queue = client.queue("workers", "orders");
+                    Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("billing"))) {
+                receive(queue).ack().join();
+                receive(queue).ack().join();
+                consumer.subscribe("orders");
+                int consumed = 0;
+                while (consumed < 2) {
+                    consumed += consumer.poll(POLL).size();
+                }
+                consumer.commitSync();
+            }
+            producer.send(record("orders", "eu", "c")).join();
+        }
+    }
+
+    private static void writeTransactions(MillraceClient client) {
+        try (TransactionalProducer producer = client.transactionalProducer("payer")) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(record("payments", "k", "aborted")).join();
+            producer.abortTransaction();
+            producer.inTransaction(transaction ->
+                    transaction.send(record("payments", "k", "committed")).join());
+        }
+    }
+
+    private static void writeCompactedTopic(MillraceClient client) {
+        client.admin()
+                .createTopic(
+                        "table",
+                        1,
+                        1,
+                        Map.of("cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0"));
+        try (Producer producer = client.newProducer()) {
+            producer.send(record("table", "a", "kept")).join();
+            producer.send(record("table", "b", "replaced")).join();
+            producer.send(record("table", "b", "latest")).join();
+        }
+        while (read(client, "table", 3).size() > 2) {
+            client.reader("table", 0).fetch(3, FetchOptions.DEFAULT).join(); // waits at the end of the log
+        }
+    }
+
+    private static ProducerRecord record(String topic, String key, String value) {
+        return ProducerRecord.of(topic, Bytes.utf8(key), Bytes.utf8(value));
+    }
+
+    private static QueueMessage receive(QueueConsumer queue) {
+        return queue.receive(1, Duration.ofMinutes(1)).get(0);
+    }
+
+    /** Returns the committed records as {@code offset:value}, once the partition has reached {@code endOffset}. */
+    private static List<String> read(MillraceClient client, String topic, long endOffset) {
+        List<String> records = new ArrayList<>();
+        long offset = 0;
+        while (offset < endOffset && !Thread.currentThread().isInterrupted()) {
+            FetchedRecords fetched =
+                    client.reader(topic, 0).fetch(offset, FetchOptions.DEFAULT).join();
+            fetched.records()
+                    .forEach(record -> records.add(record.offset() + ":"
+                            + Objects.requireNonNull(record.value()).toUtf8()));
+            offset = fetched.nextOffset();
+        }
+        return records;
+    }
+
+    private static Path storeFixture(int level) {
+        return Path.of("src/test/fixtures/feature-level-" + level + "-store.zip");
+    }
+
+    private static Path fixture(int level) {
+        return Path.of("src/test/fixtures/feature-level-" + level + ".zip");
+    }
+
+    /** Omits the files that are specific to a process or a machine. */
+    private static void zip(Path directory, Path archive) throws IOException {
+        try (ZipOutputStream out = new ZipOutputStream(Files.newOutputStream(archive, StandardOpenOption.CREATE_NEW));
+                Stream<Path> files = Files.walk(directory)) {
+            for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
+                String name = directory.relativize(file).toString();
+                if (!name.matches("lock|native/.*|journal/.*(LOG|LOCK).*")) {
+                    out.putNextEntry(new ZipEntry(name));
+                    Files.copy(file, out);
+                }
+            }
+        }
+    }
+
+    private static void unzip(Path archive, Path directory) throws IOException {
+        try (ZipInputStream in = new ZipInputStream(Files.newInputStream(archive))) {
+            for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
+                Path file = directory.resolve(entry.getName());
+                Files.createDirectories(file.getParent());
+                Files.copy(in, file);
+            }
+        }
+    }
+}

@@ -1,0 +1,222 @@
+package io.millrace.integration;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.producer.PartitionImporter;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testkit.MillraceExtension;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Tests imports, and the mirror between two Millrace clusters. {@code .ci/mirror} uses a real Kafka. */
+@Tag("slow")
+@Timeout(180)
+class MigrationTest {
+    private static final long NOW = 1_700_000_000_000L;
+
+    @RegisterExtension
+    static final MillraceExtension TARGET = new MillraceExtension(1, Map.of("millrace.cleanup-interval", "1s"));
+
+    @RegisterExtension
+    static final MillraceExtension SOURCE = new MillraceExtension();
+
+    private final MillraceClient source = SOURCE.cluster().client();
+    private final MillraceClient target = TARGET.cluster().client();
+
+    private static StoredRecord record(long offset, String key, int size) {
+        return new StoredRecord(
+                offset,
+                NOW + offset % 1_000,
+                Bytes.utf8(key),
+                Bytes.wrap(new byte[size]),
+                List.of(new Header("h", null)));
+    }
+
+    private static List<StoredRecord> read(MillraceClient client, String topic) {
+        var reader = client.reader(topic, 0);
+        var range = reader.offsets().join();
+        List<StoredRecord> records = new ArrayList<>();
+        for (long offset = range.earliest(); offset < range.latest(); ) {
+            FetchedRecords fetched = reader.fetch(offset).join();
+            records.addAll(fetched.records());
+            offset = fetched.nextOffset();
+        }
+        return records;
+    }
+
+    private static long send(MillraceClient client, String topic, String value) {
+        try (Producer producer = client.newProducer()) {
+            return producer.sendSync(ProducerRecord.of(topic, Bytes.utf8(value), Bytes.utf8(value))
+                            .withPartition(0))
+                    .offset();
+        }
+    }
+
+    @Test
+    void gapsOfAnySizeSurviveDeduplicationARestartAndCompaction() {
+        long far = 10_000_000_000L;
+        target.admin().createTopic("gaps", 1, 1, Map.of("deduplication.window.records", "100"));
+        send(target, "gaps", "a");
+        PartitionImporter importer = target.importer("gaps", 0);
+        List<StoredRecord> records = List.of(record(3, "a", 400_000), record(4, "b", 400_000), record(far + 7, "a", 1));
+        assertThatThrownBy(() -> importer.append(1, records, far + 9)).hasMessageContaining("deduplication");
+        target.admin()
+                .alterTopic("gaps", Map.of("deduplication.window.ms", "off"), List.of("deduplication.window.records"));
+        while (send(target, "gaps", "a") == 0) {
+            assertThat(Thread.interrupted()).isFalse(); // The replica applies the setting a little later.
+        }
+
+        importer.append(2, records, far + 9);
+        target.admin().alterTopic("gaps", Map.of("deduplication.window.ms", "60000"), List.of());
+        TARGET.cluster().stopBroker(1);
+        TARGET.cluster().startBroker(1);
+
+        assertThat(read(target, "gaps").subList(2, 5)).isEqualTo(records);
+        assertThat(send(target, "gaps", "c")).isEqualTo(far + 9);
+        assertThat(target.reader("gaps", 0).fetch(far).join().records().get(0)).isEqualTo(records.get(2));
+        target.admin()
+                .alterTopic(
+                        "gaps",
+                        Map.of("deduplication.window.ms", "off", "cleanup.policy", "compact", "segment.ms", "1"),
+                        List.of("deduplication.window.records"));
+        while (read(target, "gaps").size() > 3) {
+            assertThat(Thread.interrupted()).isFalse();
+        }
+        assertThat(read(target, "gaps")).map(StoredRecord::offset).containsExactly(4L, far + 7, far + 9);
+    }
+
+    @Test
+    void importCanBeRepeatedButNeverOverwritesOrShiftsOffsets() {
+        target.admin().createTopic("repeated", 1, 1);
+        PartitionImporter importer = target.importer("repeated", 0);
+        importer.append(0, List.of(record(1, "a", 1)), 3);
+
+        importer.append(0, List.of(record(1, "a", 1)), 3);
+        assertThatThrownBy(() -> importer.append(0, List.of(record(1, "b", 1)), 3))
+                .hasMessageContaining("end of the log");
+        assertThatThrownBy(() -> importer.append(4, List.of(), 5)).hasMessageContaining("end of the log");
+
+        assertThat(importer.endOffset()).isEqualTo(3);
+        assertThat(read(target, "repeated")).containsExactly(record(1, "a", 1));
+    }
+
+    /** Runs the mirror, and returns its exit status and output. */
+    private static String mirror(String options) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(out, true, StandardCharsets.UTF_8),
+                Map.of(),
+                false);
+        String command = "mirror --from " + SOURCE.cluster().bootstrap() + " -b "
+                + TARGET.cluster().bootstrap() + " " + options;
+        return MillraceCli.run(console, command.split(" ")) + " " + out.toString(StandardCharsets.UTF_8);
+    }
+
+    /** Creates a topic with one record, and runs the mirror until it has copied that. */
+    private void startCopy(String topic) throws InterruptedException {
+        source.admin().createTopic(topic, 1, 1);
+        target.admin().createTopic(topic, 1, 1);
+        send(source, topic, "first");
+        Thread running = new Thread(() -> mirror("--topics " + topic));
+        running.start();
+        while (target.reader(topic, 0).fetch(0).join().records().isEmpty()) {
+            assertThat(running.isAlive()).isTrue();
+        }
+        running.interrupt();
+        running.join();
+    }
+
+    private static void commit(MillraceClient client, String topic, long offset) {
+        try (var consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(topic))) {
+            consumer.commitSync(Map.of(new TopicPartition(topic, 0), new OffsetAndMetadata(offset, "at " + offset)));
+        }
+    }
+
+    @Test
+    void cutoverCopiesTheRestAndEndsTheMirroring() throws InterruptedException {
+        startCopy("orders");
+        source.importer("orders", 0).append(1, List.of(record(5_000_000_000L, "far", 1)), 5_000_000_003L);
+        source.admin()
+                .alterTopic(
+                        "orders", Map.of("segment.ms", "12345678", "deduplication.window.ms", "5000"), List.of(), 2);
+        commit(source, "orders", 0);
+        commit(target, "orders", 1);
+
+        assertThat(mirror("--topics orders --cutover"))
+                .startsWith("0 ")
+                .contains("orders-0: 2 records", "orders-1: 0 records");
+
+        assertThat(read(target, "orders")).isEqualTo(read(source, "orders"));
+        assertThat(send(target, "orders", "next")).isEqualTo(5_000_000_003L);
+        assertThat(target.admin().describeTopic("orders").configs())
+                .containsAllEntriesOf(source.admin().describeTopic("orders").configs());
+        assertThat(target.admin().describeGroup("orders").partitions().get(0).metadata())
+                .isEqualTo("at 0");
+        assertThat(mirror("--topics orders")).startsWith("1 ").contains("has been cut over");
+    }
+
+    @Test
+    void foreignWritesAreFoundAtTheStartOrByTheCutover() throws InterruptedException {
+        startCopy("diverged");
+        source.importer("diverged", 0).append(1, List.of(record(1, "a", 1), record(2, "b", 1)), 3);
+
+        send(target, "diverged", "foreign");
+        assertThat(mirror("--topics diverged")).startsWith("1 ").contains("differs from the source at offset 1");
+        target.importer("diverged", 0).append(2, List.of(record(2, "b", 1)), 3);
+        assertThat(mirror("--topics diverged --cutover")).startsWith("1 ").contains("Do not switch");
+
+        source.admin().deleteTopic("diverged");
+        source.admin().createTopic("diverged", 1, 1);
+        assertThat(mirror("--topics diverged")).startsWith("1 ").contains("is not a copy");
+    }
+
+    @Test
+    void recordsThatTheSourceDeletedTooEarlyAreSkippedOnlyOnRequest() throws InterruptedException {
+        startCopy("overtaken");
+        send(source, "overtaken", "missed");
+        source.admin().deleteRecords("overtaken", 0, send(source, "overtaken", "kept"));
+
+        assertThat(mirror("--topics overtaken")).startsWith("1 ").contains("offsets 1 to 1", "--skip-deleted");
+        assertThat(mirror("--topics overtaken --skip-deleted --cutover")).startsWith("0 ");
+        assertThat(read(target, "overtaken")).map(StoredRecord::offset).containsExactly(0L, 2L);
+    }
+
+    @Test
+    void cutoverFailsIfOnlyTheSourceHasRecordsThatAGroupHasNotRead() throws InterruptedException {
+        startCopy("unread");
+        commit(source, "unread", 0);
+        target.admin().deleteRecords("unread", 0, 1);
+
+        assertThat(mirror("--topics unread --cutover")).startsWith("1 ").contains("group 'unread' has not read");
+        commit(source, "unread", 1);
+        assertThat(mirror("--topics unread --cutover")).startsWith("0 ");
+    }
+
+    @Test
+    void aclsNeedASourceWithAnAuthorizer() {
+        assertThat(mirror("--topics none --acls")).startsWith("1 ").contains("the source has no authorizer");
+    }
+}
