@@ -13,7 +13,7 @@ modules:
         - RPC_REQUEST_RESPONSE_UNIQUE
         - RPC_REQUEST_STANDARD_NAME
         - RPC_RESPONSE_STANDARD_NAME
-  - path: broker/coordinator/src/main/proto
+  - path: broker/coordinator-messages/src/main/proto
     lint:
       use: [STANDARD]
       except:

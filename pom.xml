@@ -19,15 +19,17 @@
 
   <!-- A module depends only on modules that are listed before it. -->
   <modules>
+    <module>protocol/core</module>
     <module>protocol</module>
     <module>common</module>
     <module>raft</module>
     <module>partition/replica</module>
     <module>partition/object-store</module>
     <module>partition/tiering</module>
-    <module>broker/schema</module>
     <module>controller</module>
     <module>broker/node</module>
+    <module>broker/schema</module>
+    <module>broker/coordinator-messages</module>
     <module>broker/coordinator</module>
     <module>broker/requests</module>
     <module>broker/kafka-messages</module>
@@ -170,6 +172,11 @@
       <!-- Modules. -->
       <dependency>
         <groupId>io.millrace</groupId>
+        <artifactId>millrace-protocol-core</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
         <artifactId>millrace-protocol</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -211,6 +218,11 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-coordinator-messages</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

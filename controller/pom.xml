@@ -21,10 +21,6 @@
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-protocol</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.millrace</groupId>
       <artifactId>millrace-partition</artifactId>
     </dependency>
     <!-- The simulator of Raft groups. -->

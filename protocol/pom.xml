@@ -11,9 +11,13 @@
   </parent>
   <artifactId>millrace-protocol</artifactId>
   <name>Millrace protocol</name>
-  <description>The public gRPC API, the record batch format, identifiers and error reasons.</description>
+  <description>The public gRPC API: the .proto files, and the classes that are generated from them.</description>
 
   <dependencies>
+    <dependency>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-protocol-core</artifactId>
+    </dependency>
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
@@ -32,39 +36,9 @@
       <artifactId>akka-grpc-runtime_${scala.binary.version}</artifactId>
       <optional>true</optional>
     </dependency>
-    <dependency>
-      <groupId>at.yawk.lz4</groupId>
-      <artifactId>lz4-java</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>org.xerial.snappy</groupId>
-      <artifactId>snappy-java</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.github.luben</groupId>
-      <artifactId>zstd-jni</artifactId>
-    </dependency>
-    <!-- Optional, so that the client does not inherit it. The broker and the command line add it. -->
-    <dependency>
-      <groupId>org.bouncycastle</groupId>
-      <artifactId>bcpkix-jdk18on</artifactId>
-      <optional>true</optional>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.kafka</groupId>
-      <artifactId>kafka-clients</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>
-    <resources>
-      <!-- Filtering writes the project version into version.txt. -->
-      <resource>
-        <directory>src/main/resources</directory>
-        <filtering>true</filtering>
-      </resource>
-    </resources>
     <extensions>
       <!-- Names the platform in os.detected.classifier, for protoc and its plugin. -->
       <extension>

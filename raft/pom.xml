@@ -20,7 +20,7 @@
     </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
-      <artifactId>millrace-protocol</artifactId>
+      <artifactId>millrace-protocol-core</artifactId>
     </dependency>
     <dependency>
       <groupId>com.typesafe.akka</groupId>

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.security.tls.TlsFixture;
+import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.v1.RevokeCertificateRequest;
@@ -52,7 +53,7 @@ class CertificateRevocationTest {
     private static void revoke(CertificateId certificate) {
         var unused = SecurityServiceGrpc.newBlockingStub(broker.channel())
                 .revokeCertificate(RevokeCertificateRequest.newBuilder()
-                        .setCertificate(certificate.toProto())
+                        .setCertificate(CertificateConversions.toProto(certificate))
                         .build());
     }
 

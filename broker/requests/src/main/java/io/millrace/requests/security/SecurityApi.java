@@ -11,8 +11,9 @@ import io.millrace.node.config.SecuritySettings;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.AclDecision;
+import io.millrace.protocol.protobuf.AclConversions;
+import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -376,7 +377,7 @@ public final class SecurityApi {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         requireEnabled();
         var response = ListRevokedCertificatesResponse.newBuilder();
-        metadata.get().revoked().forEach(certificate -> response.addCertificates(certificate.toProto()));
+        metadata.get().revoked().forEach(certificate -> response.addCertificates(CertificateConversions.toProto(certificate)));
         return CompletableFuture.completedFuture(response.build());
     }
 

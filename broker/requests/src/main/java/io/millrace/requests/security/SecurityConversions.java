@@ -2,8 +2,9 @@ package io.millrace.requests.security;
 
 import io.millrace.controller.metadata.User;
 import io.millrace.node.error.RequestError;
+import io.millrace.protocol.protobuf.AclConversions;
+import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -168,6 +169,6 @@ final class SecurityConversions {
     }
 
     static CertificateId certificate(RevokedCertificate message) {
-        return parse("certificate", () -> CertificateId.fromProto(message));
+        return parse("certificate", () -> CertificateConversions.fromProto(message));
     }
 }

@@ -2,8 +2,6 @@ package io.millrace.raft.sim.model;
 
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.raft.log.SegmentedLog;
-import io.millrace.raft.sim.CompactionChecks;
-import io.millrace.raft.sim.SimulatedCleaner;
 import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
 import java.util.Optional;
@@ -13,7 +11,7 @@ import java.util.function.LongSupplier;
 
 /**
  * The production code that compacts a log. It belongs to the owner of a Raft group, so the test of that code supplies
- * it. {@link SimulatedCleaner} decides when it runs, and {@link CompactionChecks} checks the result.
+ * it. {@code SimulatedCleaner} decides when it runs, and {@code CompactionChecks} checks the result.
  */
 public interface Compaction {
     /** Creates the cleaner for one run of a member, with a random policy. */

@@ -5,8 +5,9 @@ import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.admin.UserListing;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.protocol.protobuf.AclConversions;
+import io.millrace.protocol.protobuf.CertificateConversions;
 import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -157,7 +158,7 @@ public final class DefaultSecurityAdmin implements SecurityAdmin {
 
     @Override
     public void revokeCertificate(CertificateId certificate, boolean force) {
-        var request = RevokeCertificateRequest.newBuilder().setCertificate(certificate.toProto());
+        var request = RevokeCertificateRequest.newBuilder().setCertificate(CertificateConversions.toProto(certificate));
         var unused = change(
                 SecurityServiceGrpc.getRevokeCertificateMethod(),
                 request.setForce(force).build());
@@ -165,7 +166,7 @@ public final class DefaultSecurityAdmin implements SecurityAdmin {
 
     @Override
     public void unrevokeCertificate(CertificateId certificate) {
-        var request = UnrevokeCertificateRequest.newBuilder().setCertificate(certificate.toProto());
+        var request = UnrevokeCertificateRequest.newBuilder().setCertificate(CertificateConversions.toProto(certificate));
         var unused = change(SecurityServiceGrpc.getUnrevokeCertificateMethod(), request.build());
     }
 
@@ -173,7 +174,7 @@ public final class DefaultSecurityAdmin implements SecurityAdmin {
     public List<CertificateId> listRevokedCertificates() {
         var request = ListRevokedCertificatesRequest.getDefaultInstance();
         return read(SecurityServiceGrpc.getListRevokedCertificatesMethod(), request).getCertificatesList().stream()
-                .map(CertificateId::fromProto)
+                .map(CertificateConversions::fromProto)
                 .toList();
     }
 

@@ -2,8 +2,8 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.node.error.RequestError;
+import io.millrace.protocol.protobuf.AclConversions;
 import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;

@@ -18,8 +18,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.protocol.protobuf.AclConversions;
 import io.millrace.protocol.security.Acl;
-import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;

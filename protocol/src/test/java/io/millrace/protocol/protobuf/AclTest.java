@@ -1,8 +1,12 @@
-package io.millrace.protocol.security;
+package io.millrace.protocol.protobuf;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AclBinding;
 import java.util.List;
 import java.util.function.UnaryOperator;

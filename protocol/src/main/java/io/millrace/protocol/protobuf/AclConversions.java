@@ -1,5 +1,9 @@
-package io.millrace.protocol.security;
+package io.millrace.protocol.protobuf;
 
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AclBinding;
 
 /**

@@ -1,6 +1,5 @@
 package io.millrace.protocol.security;
 
-import io.millrace.protocol.v1.RevokedCertificate;
 import java.math.BigInteger;
 import java.security.cert.X509Certificate;
 import java.util.Comparator;
@@ -45,18 +44,6 @@ public record CertificateId(String serialNumber, String issuer) implements Compa
             throw new IllegalArgumentException("the issuer must be a distinguished name such as CN=example", e);
         }
         return new CertificateId(new BigInteger(digits, 16).toString(16), issuer);
-    }
-
-    /** Converts a message, and throws like {@link #parse}. */
-    public static CertificateId fromProto(RevokedCertificate message) {
-        return parse(message.getSerialNumber(), message.getIssuer());
-    }
-
-    public RevokedCertificate toProto() {
-        return RevokedCertificate.newBuilder()
-                .setSerialNumber(serialNumber)
-                .setIssuer(issuer)
-                .build();
     }
 
     /** Returns whether both identifiers can name the same certificate. */
