@@ -57,24 +57,37 @@
         <artifactId>maven-antrun-plugin</artifactId>
         <executions>
           <execution>
-            <id>add-descriptor-proto</id>
+            <id>select-protos</id>
             <phase>initialize</phase>
             <goals>
               <goal>run</goal>
             </goals>
             <configuration>
-              <target>
-                <sync todir="${project.build.directory}/proto" overwrite="true">
-                  <fileset dir="${project.basedir}/src/main/proto"/>
-                </sync>
-                <unzip src="${com.google.protobuf:protobuf-java:jar}" dest="${project.build.directory}/proto">
-                  <patternset includes="google/protobuf/descriptor.proto"/>
-                </unzip>
+              <target xmlns:unless="ant:unless">
+                <!-- The plugin below would regenerate everything, so it gets the files only after a change. -->
+                <delete dir="${project.build.directory}/proto" quiet="true"/>
+                <mkdir dir="${project.build.directory}/proto"/>
+                <uptodate property="generated" targetfile="${project.build.directory}/generated.stamp">
+                  <srcresources>
+                    <fileset dir="${project.basedir}" includes="pom.xml src/main/proto/**"/>
+                    <dirset dir="${project.basedir}/src/main/proto"/>
+                    <file file="${project.basedir}/../pom.xml"/>
+                  </srcresources>
+                </uptodate>
+                <sequential unless:set="generated">
+                  <delete dir="${project.build.directory}/generated-sources" quiet="true"/>
+                  <copy todir="${project.build.directory}/proto">
+                    <fileset dir="${project.basedir}/src/main/proto"/>
+                  </copy>
+                  <unzip src="${com.google.protobuf:protobuf-java:jar}" dest="${project.build.directory}/proto">
+                    <patternset includes="google/protobuf/descriptor.proto"/>
+                  </unzip>
+                </sequential>
               </target>
             </configuration>
           </execution>
           <execution>
-            <id>discard-descriptor-class</id>
+            <id>discard-unused-classes</id>
             <phase>process-sources</phase>
             <goals>
               <goal>run</goal>
@@ -82,6 +95,11 @@
             <configuration>
               <target>
                 <delete dir="${project.build.directory}/generated-sources/akka-grpc-java/com"/>
+                <!-- The broker serves only the power APIs. -->
+                <delete>
+                  <fileset dir="${project.build.directory}/generated-sources" includes="**/*ServiceHandlerFactory.java"/>
+                </delete>
+                <touch file="${project.build.directory}/generated.stamp"/>
               </target>
             </configuration>
           </execution>
@@ -128,6 +146,7 @@
         <version>0.6.1</version>
         <configuration>
           <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
+          <checkStaleness>true</checkStaleness>
           <pluginId>grpc-java</pluginId>
           <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>
           <!-- The generated classes lack the comments, which the OpenAPI document needs. -->

@@ -32,7 +32,7 @@ jobs:
             options: --privileged
           - name: containers
             command: >-
-              mvn -B -Dquick -DskipTests package && .ci/image && .ci/deploy --start compose && .ci/deploy --start helm
+              mvn -B -DskipTests package && .ci/image && .ci/deploy --start compose && .ci/deploy --start helm
             options: --privileged
           - name: fuzz
             command: .ci/fuzz 300

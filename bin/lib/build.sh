@@ -58,7 +58,7 @@ maven_package() {
   for jar in "$MILLRACE_HOME"/{*,*/*}/target/{,lib/}millrace-*.jar; do
     if [ -f "$jar" ]; then cp -p "$jar" "$jar.copy" && mv "$jar.copy" "$jar"; fi
   done
-  if ! (cd "$MILLRACE_HOME" && mvn -B -Dstyle.color=never -Dquick "$@" -pl "$modules" -am package 2>&1) |
+  if ! (cd "$MILLRACE_HOME" && mvn -B -Dstyle.color=never "$@" -pl "$modules" -am package 2>&1) |
     tee "$log" | print_build_progress >&2; then
     grep -m 30 'ERROR' "$log" >&2 || tail -n 30 "$log" >&2
     echo "millrace: the build failed; the full output is in $log" >&2
@@ -96,8 +96,6 @@ broker_and_cli_are_current() {
 }
 
 package_broker_and_cli() {
-  # Maven only adds to these directories, so an upgraded dependency would be there twice.
-  rm -rf "$MILLRACE_HOME/broker/server/target/lib" "$MILLRACE_HOME/cli/target/lib"
   maven_package "$MILLRACE_HOME/target/millrace-built" broker/server,cli -Dmaven.test.skip
 }
 

@@ -16,8 +16,8 @@
 
   <dependencies>
     <dependency>
-      <groupId>com.google.protobuf</groupId>
-      <artifactId>protobuf-java</artifactId>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-protocol</artifactId>
     </dependency>
   </dependencies>
 

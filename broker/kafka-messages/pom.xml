@@ -45,6 +45,7 @@
               <goal>shade</goal>
             </goals>
             <configuration>
+              <skip>${relocated}</skip>
               <outputFile>${project.build.directory}/relocated.zip</outputFile>
               <createDependencyReducedPom>false</createDependencyReducedPom>
               <artifactSet>
@@ -86,14 +87,33 @@
         <artifactId>maven-antrun-plugin</artifactId>
         <executions>
           <execution>
+            <id>check-relocated</id>
+            <phase>initialize</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <exportAntProperties>true</exportAntProperties>
+              <target>
+                <condition property="relocated" else="false">
+                  <uptodate targetfile="${project.build.directory}/relocated.stamp">
+                    <srcfiles dir="${project.basedir}/../.." includes="pom.xml broker/kafka-messages/pom.xml"/>
+                  </uptodate>
+                </condition>
+              </target>
+            </configuration>
+          </execution>
+          <execution>
             <id>unpack</id>
             <phase>process-resources</phase>
             <goals>
               <goal>run</goal>
             </goals>
             <configuration>
+              <skip>${relocated}</skip>
               <target>
                 <unzip src="${project.build.directory}/relocated.zip" dest="${project.build.outputDirectory}"/>
+                <touch file="${project.build.directory}/relocated.stamp"/>
               </target>
             </configuration>
           </execution>

@@ -45,7 +45,7 @@ class PurityTest {
     static final ArchRule raftKnowsNoTopics = noClasses()
             .should()
             .dependOnClassesThat()
-            .haveNameMatching("io\.millrace\.protocol\.(v1\..*|.*(Topic|Partition).*)");
+            .haveNameMatching("io[.]millrace[.].*(Topic|Partition).*");
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =

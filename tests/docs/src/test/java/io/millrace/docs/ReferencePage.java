@@ -20,7 +20,7 @@ final class ReferencePage {
     private static final int COLUMNS = 120;
     private static final String UPDATE_COMMAND =
             """
-            mvn -B -Dquick -pl testkit -am package -Dtest='*ReferenceTest' -Dsurefire.failIfNoSpecifiedTests=false \\
+            mvn -B -pl testkit -am package -Dtest='*ReferenceTest' -Dsurefire.failIfNoSpecifiedTests=false \\
                 -Dmillrace.docs.update=true""";
 
     private ReferencePage() {}
