@@ -19,6 +19,7 @@
 
   <!-- A module depends only on modules that are listed before it. -->
   <modules>
+    <module>tests/support</module>
     <module>protocol/core</module>
     <module>protocol</module>
     <module>common</module>
@@ -170,6 +171,11 @@
       </dependency>
 
       <!-- Modules. -->
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-test-support</artifactId>
+        <version>${project.version}</version>
+      </dependency>
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-protocol-core</artifactId>

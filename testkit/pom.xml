@@ -30,6 +30,10 @@
       <groupId>io.millrace</groupId>
       <artifactId>millrace-client</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-test-support</artifactId>
+    </dependency>
     <!--
       A user's project does not inherit the parent POM's dependency management. Maven would choose the nearest
       versions there: an older akka-cluster, with which Akka refuses to start, and mismatched parts of Jackson and gRPC.

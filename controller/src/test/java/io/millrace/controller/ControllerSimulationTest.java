@@ -3,7 +3,7 @@ package io.millrace.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.metadata.BrokerState;
-import io.millrace.raft.sim.Rotation;
+import io.millrace.testing.Rotation;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

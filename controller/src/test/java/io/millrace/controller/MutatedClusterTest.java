@@ -2,9 +2,9 @@ package io.millrace.controller;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.raft.sim.Rotation;
 import io.millrace.raft.sim.mutation.MutatedSources;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
+import io.millrace.testing.Rotation;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Tag;

@@ -16,6 +16,7 @@ import io.grpc.protobuf.ProtoUtils;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.v1.NativeHandshakeRequest;
 import io.millrace.protocol.v1.NativeHandshakeResponse;
+import io.millrace.testing.Checkout;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -72,7 +73,7 @@ final class AnyRequestClient {
 
     private static Map<String, MethodDescriptor> rpcs() {
         Map<String, MethodDescriptor> methods = new TreeMap<>();
-        try (Stream<Path> files = Files.walk(Path.of("../../protocol/src/main"))) {
+        try (Stream<Path> files = Files.walk(Checkout.ROOT.resolve("protocol/src/main"))) {
             for (Path file : files.filter(one -> one.toString().matches(".*millrace.*\\.proto"))
                     .toList()) {
                 String text = Files.readString(file);

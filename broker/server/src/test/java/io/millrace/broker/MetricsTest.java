@@ -11,6 +11,7 @@ import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.requests.metrics.PrometheusText;
 import io.millrace.requests.metrics.PrometheusText.Family;
+import io.millrace.testing.Checkout;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.Timeout;
 /** Tests the Prometheus metrics of a real broker, and checks the documentation and the dashboard against them. */
 @Tag("slow")
 class MetricsTest extends SingleBrokerTestBase {
-    private static final Path ROOT = Path.of("../..");
+    private static final Path ROOT = Checkout.ROOT;
     private static final Pattern NAME_IN_EXPRESSION = Pattern.compile("\\b(millrace|jvm|process|system)_[a-z0-9_]+");
 
     private static Map<String, Family> scrape() throws Exception {

@@ -2,9 +2,9 @@ package io.millrace.broker;
 
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -40,8 +40,8 @@ final class PermissionsTable {
     /** Returns the row of each request. */
     static Map<String, Row> read() throws IOException {
         Map<String, Row> rows = new TreeMap<>();
-        String pages = Files.readString(Path.of("../../docs/reference/permissions.md"))
-                + Files.readString(Path.of("../../docs/reference/schema-permissions.md"));
+        String pages = Files.readString(Checkout.ROOT.resolve("docs/reference/permissions.md"))
+                + Files.readString(Checkout.ROOT.resolve("docs/reference/schema-permissions.md"));
         for (String line : pages.lines().toList()) {
             if (line.startsWith("|")) {
                 String[] cells = line.split("\\|", -1);

@@ -16,6 +16,7 @@ import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.TermHistory;
 import io.millrace.raft.sim.model.Property;
+import io.millrace.testing.Rotation;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;

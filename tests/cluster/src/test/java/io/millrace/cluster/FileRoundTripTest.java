@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.protocol.Sha256;
+import io.millrace.testing.Checkout;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Order(4) // long tests start early; see junit-platform.properties
 class FileRoundTripTest {
     private static final int LINES = 100_000;
-    private static final Path LICENSE = Path.of("../..", "LICENSE");
+    private static final Path LICENSE = Checkout.ROOT.resolve("LICENSE");
 
     /**
      * The topics are named after their flush policies. Unflushed records stay in the page cache, so they survive a

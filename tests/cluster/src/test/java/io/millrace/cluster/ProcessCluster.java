@@ -9,6 +9,7 @@ import io.millrace.client.common.TlsSettings;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -78,9 +79,7 @@ public final class ProcessCluster implements AutoCloseable {
     private static final String FAST_STARTUP_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
     private static final ObjectMapper JSON = new ObjectMapper();
-    public static final Path HOME = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")))
-            .toAbsolutePath()
-            .normalize();
+    public static final Path HOME = Checkout.ROOT;
 
     private final Path directory;
     private final int size;

@@ -2,12 +2,12 @@ package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
-import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -55,7 +55,7 @@ class QuickstartBootstrapTest {
 
     @BeforeEach
     void copyLauncher() throws IOException {
-        Path checkout = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")));
+        Path checkout = Checkout.ROOT;
         for (String directory : List.of("bin/lib", "jdk/bin", "target")) {
             Files.createDirectories(home.resolve(directory));
         }

@@ -2,6 +2,7 @@ package io.millrace.docs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Checks the links in the repository's Markdown files, and the README's Java example. */
 class DocumentationTest {
-    private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
+    private static final Path ROOT = Checkout.ROOT;
     /** Build output and the quickstart's data. */
     private static final Set<String> IGNORED_DIRECTORIES = Set.of("target", "data", "node_modules");
 

@@ -2,6 +2,7 @@ package io.millrace.docs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,7 +16,7 @@ import java.nio.file.Path;
  */
 final class ReferencePage {
     /** The root of the repository. Tests run in the directory of their module. */
-    static final Path ROOT = Path.of("../..");
+    static final Path ROOT = Checkout.ROOT;
 
     private static final int COLUMNS = 120;
     private static final String UPDATE_COMMAND =

@@ -3,9 +3,9 @@ package io.millrace.raft.sim.mutation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
-import io.millrace.raft.sim.Rotation;
 import io.millrace.raft.sim.ViolationSearch;
 import io.millrace.raft.sim.mutation.MutatedSources.Patch;
+import io.millrace.testing.Rotation;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.util.List;

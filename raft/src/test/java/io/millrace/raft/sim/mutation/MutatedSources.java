@@ -1,5 +1,6 @@
 package io.millrace.raft.sim.mutation;
 
+import io.millrace.testing.Checkout;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -15,7 +16,6 @@ import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import javax.tools.ForwardingJavaFileManager;
 import javax.tools.JavaCompiler;
 import javax.tools.JavaFileManager;
@@ -93,8 +93,7 @@ public final class MutatedSources extends ClassLoader {
 
     private static Path sourceOf(String className) {
         return MODULES.stream()
-                .flatMap(module -> Stream.of("../" + module, "../../" + module))
-                .map(module -> Path.of(module, "src", "main", "java", className.replace('.', '/') + ".java"))
+                .map(module -> Checkout.ROOT.resolve(module + "/src/main/java/" + className.replace('.', '/') + ".java"))
                 .filter(Files::exists)
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException("no module has the source of " + className));

@@ -2,8 +2,8 @@ package io.millrace.raft.sim.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.raft.sim.Rotation;
 import io.millrace.raft.sim.SimulatedCluster;
+import io.millrace.testing.Rotation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

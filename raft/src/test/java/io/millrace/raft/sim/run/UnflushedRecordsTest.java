@@ -2,13 +2,13 @@ package io.millrace.raft.sim.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.raft.sim.Rotation;
 import io.millrace.raft.sim.ShellBehavior;
 import io.millrace.raft.sim.SimulatedCluster;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.Scenario;
+import io.millrace.testing.Rotation;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;

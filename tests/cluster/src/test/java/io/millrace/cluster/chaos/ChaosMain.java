@@ -1,5 +1,6 @@
 package io.millrace.cluster.chaos;
 
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -7,7 +8,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 
@@ -126,7 +126,7 @@ final class ChaosMain {
         Path directory = null;
         boolean passed = false;
         try {
-            Path home = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")));
+            Path home = Checkout.ROOT;
             directory = Files.createTempDirectory(
                     Files.createDirectories(home.resolve("tests/cluster/target/chaos")), "run-");
             passed = failovers > 0 ? failovers(directory) : chaos(directory);

@@ -18,7 +18,7 @@ final class JavaProcess {
     static ProcessBuilder of(String classPath, String main, List<String> arguments) {
         List<String> command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
         command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
-        command.addAll(List.of("-Dmillrace.home=" + System.getProperty("millrace.home"), "-cp", classPath, main));
+        command.addAll(List.of("-cp", classPath, main));
         command.addAll(arguments);
         return new ProcessBuilder(command);
     }

@@ -2,6 +2,7 @@ package io.millrace.cluster.chaos;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -144,7 +145,7 @@ final class KafkaTransactions implements AutoCloseable {
         String main = tool;
         List<String> all = new ArrayList<>(List.of(arguments));
         if (caFile.isPresent()) {
-            classPath += ":" + System.getProperty("millrace.home") + "/tests/cluster/target/test-classes";
+            classPath += ":" + Checkout.ROOT + "/tests/cluster/target/test-classes";
             main = KafkaToolMain.class.getName();
             all.addAll(0, List.of("" + file("security.properties"), tool));
         }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.proxy.ProxiedCluster;
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -37,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @EnabledOnOs(OS.LINUX)
 class PartialFailureTest {
-    private static final Path FILE = Path.of("../..", "LICENSE");
+    private static final Path FILE = Checkout.ROOT.resolve("LICENSE");
     private static final List<Integer> BROKERS = List.of(1, 2, 3);
 
     @Test

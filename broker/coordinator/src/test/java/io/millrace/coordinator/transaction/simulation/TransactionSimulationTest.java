@@ -2,7 +2,7 @@ package io.millrace.coordinator.transaction.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.raft.sim.Rotation;
+import io.millrace.testing.Rotation;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -3,7 +3,6 @@ package io.millrace.partition.replica.compaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import io.millrace.raft.sim.Rotation;
 import io.millrace.raft.sim.ShellBehavior;
 import io.millrace.raft.sim.SimulatedCluster;
 import io.millrace.raft.sim.ViolationSearch;
@@ -15,6 +14,7 @@ import io.millrace.raft.sim.model.Scenario;
 import io.millrace.raft.sim.model.SimulationFailure;
 import io.millrace.raft.sim.mutation.Mutant;
 import io.millrace.raft.sim.mutation.MutatedSources;
+import io.millrace.testing.Rotation;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

@@ -56,6 +56,7 @@ import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -143,7 +144,7 @@ class KafkaRecordsTest {
 
     @Test
     void documentedApisAreThoseAdvertised() throws IOException {
-        String page = Files.readString(Path.of("../../docs/kafka.md"));
+        String page = Files.readString(Checkout.ROOT.resolve("docs/kafka.md"));
         List<String> documented = Pattern.compile("[A-Z][A-Za-z]+ \\d+-\\d+")
                 .matcher(page)
                 .results()

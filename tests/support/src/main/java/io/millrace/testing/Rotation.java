@@ -1,4 +1,4 @@
-package io.millrace.raft.sim;
+package io.millrace.testing;
 
 import java.util.List;
 
