@@ -30,6 +30,8 @@
         <!-- The files that the documentation links to. .ci/run checks the links. -->
         <include>CONTRIBUTING.md</include>
         <include>protocol/src/main/proto/**</include>
+        <include>raft/src/main/java/io/millrace/raft/core/RaftCore.java</include>
+        <include>raft/src/test/resources/scenarios/*</include>
         <include>samples/**</include>
         <include>testkit/README.md</include>
       </includes>
