@@ -50,7 +50,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-directory="${directory:-benchmarks/target/all${quick:+-quick}}"
+directory="${directory:-tests/benchmarks/target/all${quick:+-quick}}"
 commit="$(git rev-parse --short HEAD)$(git diff --quiet HEAD -- . ':!docs' ':!*.md' || echo ', modified')"
 
 run_suite() {

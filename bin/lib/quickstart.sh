@@ -45,6 +45,7 @@ config_file() { echo "$(broker_dir "$1")/broker.conf"; }
 pid_file() { echo "$(broker_dir "$1")/broker.pid"; }
 log_file() { echo "$(broker_dir "$1")/broker.log"; }
 console_file() { echo "$(broker_dir "$1")/console.log"; }
+recorded_archive() { echo "$(broker_dir "$1")/classes.jsa"; }
 demo_pid_file() { echo "$data_dir/demo.pid"; }
 demo_log_file() { echo "$data_dir/demo.log"; }
 store_dir() { echo "$data_dir/store"; }
@@ -213,56 +214,26 @@ millrace {
 EOF
 }
 
-# Creates class data sharing archives (JEP 350) once per build, by running a temporary broker and one command. With
-# them, a broker starts in about two thirds of the time. A failure here only makes startup slower.
-create_archives() {
-  [ "$(running_count)" -eq 0 ] || return 0
-  if [ "$BROKER_ARCHIVE" -nt "$BROKER_JAR" ] && [ "$CLI_ARCHIVE" -nt "$CLI_JAR" ]; then return 0; fi
-  { mkdir -p "$ARCHIVE_DIR" && [ -w "$ARCHIVE_DIR" ]; } 2>/dev/null || return 0
-  local dir pid waited=0 secure=""
-  dir="$(mktemp -d)"
-  cat >"$dir/broker.conf" <<EOF
-millrace {
-  broker-id = 1
-  data-dir = $(quoted "$dir/data")
-  cluster {
-    name = "class-archive", host = "127.0.0.1", port = $(cluster_port 1), replication-port = $(replication_port 1)
-    seeds = ["127.0.0.1:$(http_port 1)"], metadata-voters = [1], bootstrap-delay = 0
-  }
-  client { host = "127.0.0.1", port = $(client_port 1) }
-  http { host = "127.0.0.1", port = $(http_port 1) }
+# With class data sharing archives (JEP 350), a broker starts in about two thirds of the time. A JVM writes an archive
+# when it exits, so the first quickstart of a build records them. A failure only makes later starts slower.
+needs_archive() {
+  [ ! "$1" -nt "$2" ] && { mkdir -p "$ARCHIVE_DIR" && [ -w "$ARCHIVE_DIR" ]; } 2>/dev/null
 }
-EOF
-  echo "creating class archives for faster startup (about 20 s, once per build)"
-  "${BROKER[0]}" "-XX:ArchiveClassesAtExit=$dir/broker.jsa" "${ARCHIVE_LOG[@]}" "${BROKER[@]:1}" \
-    --config "$dir/broker.conf" </dev/null >"$dir/console.log" 2>&1 &
-  pid=$!
-  # This broker has no pid file, so it must not outlive the script.
-  trap 'kill -KILL "$pid" 2>/dev/null || true; rm -rf "$dir"; exit 130' INT TERM HUP
-  cli wait-ready --timeout 60s --broker "1,127.0.0.1:$(http_port 1),$pid" >/dev/null 2>&1 || true
-  rm -f "$CLI_ARCHIVE"
-  cli_command topic
-  "${CLI[0]}" "-XX:ArchiveClassesAtExit=$dir/cli.jsa" "${ARCHIVE_LOG[@]}" "${CLI[@]:1}" \
-    topic list --bootstrap-server "127.0.0.1:$(client_port 1)" >/dev/null 2>&1 || true
-  [ ! -f "$dir/cli.jsa" ] || mv "$dir/cli.jsa" "$CLI_ARCHIVE" || true
-  kill -TERM "$pid" 2>/dev/null || true
-  while [ "$waited" -lt 150 ] && kill -0 "$pid" 2>/dev/null; do
-    sleep 0.2
-    waited=$((waited + 1))
-  done
-  kill -KILL "$pid" 2>/dev/null || true
-  wait "$pid" 2>/dev/null || true
-  trap - INT TERM HUP
-  [ ! -f "$dir/broker.jsa" ] || mv "$dir/broker.jsa" "$BROKER_ARCHIVE" || true
-  rm -rf "$dir"
-  broker_command "$heap"
+
+# Takes two steps, because a move between file systems is not atomic.
+install_archive() {
+  { [ -f "$1" ] && mv -f "$1" "$2.$$" && mv -f "$2.$$" "$2"; } || true
 }
 
 start_broker() {
-  local id="$1"
+  local id="$1" command=("${BROKER[@]}")
   write_config "$id"
+  rm -f "$(recorded_archive "$id")"
+  if [ "$id" -eq "$brokers" ] && needs_archive "$BROKER_ARCHIVE" "$BROKER_JAR"; then
+    command=("${BROKER[0]}" "-XX:ArchiveClassesAtExit=$(recorded_archive "$id")" "${ARCHIVE_LOG[@]}" "${BROKER[@]:1}")
+  fi
   # The broker outlives this script and the terminal.
-  nohup "${BROKER[@]}" --config "$(config_file "$id")" </dev/null >"$(console_file "$id")" 2>&1 &
+  nohup "${command[@]}" --config "$(config_file "$id")" </dev/null >"$(console_file "$id")" 2>&1 &
   echo $! >"$(pid_file "$id")"
 }
 
@@ -305,8 +276,10 @@ await_exit() {
   if running_pid "$id" >/dev/null; then
     echo "broker $id did not stop within 35 s; killing it"
     kill -KILL "$pid" 2>/dev/null || true
+  elif [ "$(pid_file "$id")" -nt "$BROKER_JAR" ]; then # not rebuilt since the broker started
+    install_archive "$(recorded_archive "$id")" "$BROKER_ARCHIVE"
   fi
-  rm -f "$(pid_file "$id")"
+  rm -f "$(pid_file "$id")" "$(recorded_archive "$id")"
   echo "broker $id stopped"
 }
 
@@ -323,7 +296,9 @@ export_connection() {
 cli() (
   export_connection
   cli_command "$1"
-  exec "${CLI[@]}" "$@"
+  if [ "$1" != topic ] || ! needs_archive "$CLI_ARCHIVE" "$CLI_JAR"; then exec "${CLI[@]}" "$@"; fi
+  "${CLI[0]}" "-XX:ArchiveClassesAtExit=$data_dir/cli.jsa" "${ARCHIVE_LOG[@]}" "${CLI[@]:1}" "$@"
+  install_archive "$data_dir/cli.jsa" "$CLI_ARCHIVE"
 )
 
 wait_ready() {
@@ -377,7 +352,8 @@ round_trip_file() {
   local first count back
   back="$data_dir/consumed.txt"
   # The topic may have records of earlier runs, so consume from its current end.
-  first="$(end_offset)"
+  first=0
+  [ "$existing" -eq 0 ] || first="$(end_offset)"
   if [ -z "$first" ]; then
     # The partition has no leader yet. After a restart with thousands of partitions, it may be elected last.
     cli wait-leaders "$TOPIC"
@@ -464,7 +440,6 @@ quickstart_start() {
   if [ "$running" -eq "$brokers" ]; then
     echo "already running, with data in $data_dir"
   else
-    create_archives
     echo "starting brokers on 127.0.0.1, with data in $data_dir"
     [ "$running" -gt 0 ] || trap interrupted INT TERM HUP
     for id in $BROKER_IDS; do
@@ -474,7 +449,7 @@ quickstart_start() {
   record_quickstart
   wait_until_ready
   trap - INT TERM HUP
-  if [ -n "$(cli topic list | grep -x "$TOPIC" || true)" ]; then
+  if [ "$existing" -gt 0 ] && [ -n "$(cli topic list | grep -x "$TOPIC" || true)" ]; then
     echo "topic '$TOPIC' exists, with the records of earlier runs"
     if [ "$existing" -lt 3 ] && [ "$brokers" -ge 3 ]; then make_fault_tolerant; fi
   else

@@ -154,5 +154,5 @@ events() {
     }'
 }
 
-quickstart start >/dev/null # also creates the class archives
+quickstart start >/dev/null
 for scenario in "${scenarios[@]}"; do $scenario; done
