@@ -69,7 +69,7 @@ public final class ConfChangePlanner {
      *
      * <pre>
      * 3 is a voter, incarnation 0     it requests a rebuild
-     * 3 is returning, incarnation 1   the entry is in flight; 3 still responds as 0, which the leader accepts
+     * 3 is rejoining, incarnation 1   the entry is in flight; 3 still responds as 0, which the leader accepts
      * 3 learns of the commit          it moves its log aside and restarts empty as incarnation 1
      * 3 catches up as 1               it is promoted to voter again
      * </pre>

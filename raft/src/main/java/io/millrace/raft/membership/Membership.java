@@ -117,7 +117,7 @@ public final class Membership {
         return members.hashCode();
     }
 
-    /** Returns a text such as {@code 1, 2, 3 returning #5f, 4 learner}. */
+    /** Returns a text such as {@code 1, 2, 3 rejoining #5f, 4 learner}. */
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder();

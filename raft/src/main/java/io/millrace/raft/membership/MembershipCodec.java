@@ -10,7 +10,7 @@ import java.util.TreeMap;
 /**
  * The encoding of a {@link Membership}, used in {@link EntryType#CONFIGURATION} entries and wherever else it is
  * persisted. The format is big-endian: the version (1 byte) and the member count (4), followed by each member in
- * ascending id order. A member is its id (4), its type (1; voter = 1, learner = 2, returning = 3) and its incarnation
+ * ascending id order. A member is its id (4), its type (1; voter = 1, learner = 2, rejoining = 3) and its incarnation
  * (8).
  */
 public final class MembershipCodec {

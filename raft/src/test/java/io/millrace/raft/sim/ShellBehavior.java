@@ -20,7 +20,7 @@ import java.util.Random;
  * bug overrides a method to show that the simulator detects it.
  */
 public class ShellBehavior {
-    static final ShellBehavior CORRECT = new ShellBehavior();
+    public static final ShellBehavior CORRECT = new ShellBehavior();
 
     /** Returns whether an output is performed only after its hard state is durable. */
     boolean waitsForHardState() {

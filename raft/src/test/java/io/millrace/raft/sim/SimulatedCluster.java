@@ -286,7 +286,7 @@ public final class SimulatedCluster {
                 .findFirst();
     }
 
-    public Shell shell(NodeId member) {
+    Shell shell(NodeId member) {
         return Objects.requireNonNull(member(member).shell());
     }
 

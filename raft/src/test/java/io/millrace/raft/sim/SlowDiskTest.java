@@ -1,12 +1,10 @@
-package io.millrace.raft.sim.run;
+package io.millrace.raft.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
-import io.millrace.raft.sim.ShellBehavior;
-import io.millrace.raft.sim.SimulatedCluster;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.model.HashingStateMachine;

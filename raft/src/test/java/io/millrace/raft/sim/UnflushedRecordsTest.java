@@ -1,13 +1,12 @@
-package io.millrace.raft.sim.run;
+package io.millrace.raft.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.raft.sim.ShellBehavior;
-import io.millrace.raft.sim.SimulatedCluster;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.Scenario;
+import io.millrace.raft.sim.run.Simulation;
 import io.millrace.testing.Rotation;
 import java.util.Map;
 import java.util.Set;

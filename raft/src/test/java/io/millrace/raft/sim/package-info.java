@@ -18,13 +18,16 @@
  *     └─ Trace                  the latest events, drawn by SequenceChart, and a hash of all events
  * </pre>
  *
+ * <p>The subpackages hold time, network and disks ({@code environment}), scenarios and properties ({@code model}), the
+ * command and the tests over many seeds ({@code run}), and bugs planted in production code ({@code mutation}).
+ *
  * <p>Several groups can share machines. A {@code Broker} then hosts members of all groups, which crash and lose their
  * disks together, and {@code BrokerChaos} injects faults into whole brokers. Each group has its own {@code World}, and
  * all groups share the time and network of one {@code Environment}. {@link io.millrace.raft.sim.SimulatedBrokers}
  * exposes this mode to other modules, and the controller's {@code ClusterSimulation} uses it.
  *
  * <ul>
- *   <li>{@code mvn test -pl protocol,partition -Dtest=SimulationTest} runs the seeds of every build.
+ *   <li>{@code bin/test SimulationTest} runs the seeds of every build.
  *   <li>{@code bin/millrace simulate --seed 42} replays one seed, such as the one named in a failure. Any change to the
  *       simulator changes what a seed means, so each bug found also needs a regression test for the faulty class.
  *   <li>{@link io.millrace.raft.sim.PlantedBugsTest} verifies that the checks detect bugs. A new check needs a new

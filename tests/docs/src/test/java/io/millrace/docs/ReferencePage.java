@@ -19,10 +19,7 @@ final class ReferencePage {
     static final Path ROOT = Checkout.ROOT;
 
     private static final int COLUMNS = 120;
-    private static final String UPDATE_COMMAND =
-            """
-            mvn -B -pl testkit -am package -Dtest='*ReferenceTest' -Dsurefire.failIfNoSpecifiedTests=false \\
-                -Dmillrace.docs.update=true""";
+    private static final String UPDATE_COMMAND = "bin/test '*ReferenceTest' -Dmillrace.docs.update=true";
 
     private ReferencePage() {}
 

@@ -113,7 +113,7 @@ public sealed interface RecordError extends ApiError {
 
         @Override
         public Error toProto() {
-            return ApiError.super.toProto().toBuilder()
+            return RecordError.super.toProto().toBuilder()
                     .setRejections(rejections())
                     .build();
         }

@@ -46,7 +46,7 @@ public final class ExceptionMapper {
      */
     public ApiError toApiError(Throwable thrown) {
         if (ApiException.unwrap(thrown) instanceof CancellationException) {
-            return new ApiError
+            return new RequestError
                     .RequestTimedOut(); // The caller is gone, so this error is neither delivered nor counted.
         }
         ApiError error = classify(thrown);

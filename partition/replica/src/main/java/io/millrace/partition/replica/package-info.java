@@ -10,8 +10,8 @@
  *
  * <p>Start reading at {@code PartitionActor}, which routes messages, and {@code RaftEventHandler}, which follows the
  * log. This package also holds retention, reassignment and leadership transfer. The subpackages hold the messages
- * ({@code api}), the write path ({@code produce}), the read path ({@code fetch}), the mapping from indexes to offsets
- * ({@code offsets}) and the loading of producer state ({@code recovery}).
+ * ({@code api}), the write path ({@code produce}), the read path ({@code fetch}) and the loading of producer state
+ * ({@code recovery}).
  */
 @NullMarked
 package io.millrace.partition.replica;

@@ -11,16 +11,16 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Runs consecutive seeds to completion on several threads, until a limit is reached or a seed fails. */
-final class Simulation {
+public final class Simulation {
     /** Statistics over all completed seeds. */
-    static final class Totals {
+    public static final class Totals {
         long seeds;
         long events;
         long virtualMicros;
         long acknowledged;
         long reads;
         long quiesceCount;
-        final FaultCounts faults = new FaultCounts();
+        public final FaultCounts faults = new FaultCounts();
 
         void add(SimulatedCluster done) {
             seeds++;
@@ -37,7 +37,7 @@ final class Simulation {
         }
     }
 
-    record Failure(long seed, Throwable cause) {}
+    public record Failure(long seed, Throwable cause) {}
 
     private final LongFunction<SimulatedCluster> clusters;
     private final long steps;
@@ -52,7 +52,7 @@ final class Simulation {
      * @param clusters creates the cluster for a seed
      * @param steps the number of events before the faults end
      */
-    Simulation(LongFunction<SimulatedCluster> clusters, long firstSeed, long steps) {
+    public Simulation(LongFunction<SimulatedCluster> clusters, long firstSeed, long steps) {
         this.clusters = clusters;
         this.nextSeed = new AtomicLong(firstSeed);
         this.steps = steps;
@@ -64,7 +64,7 @@ final class Simulation {
      *
      * @return the failure with the lowest seed, if any
      */
-    Optional<Failure> run(long lastSeed, int threads, BooleanSupplier shouldStop) throws InterruptedException {
+    public Optional<Failure> run(long lastSeed, int threads, BooleanSupplier shouldStop) throws InterruptedException {
         List<Thread> workers = new ArrayList<>();
         for (int i = 0; i < threads; i++) {
             Thread worker = new Thread(() -> work(lastSeed, shouldStop), "simulation-" + i);
@@ -105,7 +105,7 @@ final class Simulation {
     }
 
     /** Reads the totals under their lock. */
-    <T> T totals(java.util.function.Function<Totals, T> reader) {
+    public <T> T totals(java.util.function.Function<Totals, T> reader) {
         synchronized (totals) {
             return reader.apply(totals);
         }

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
+import akka.grpc.internal.Identity$;
 import akka.NotUsed;
 import akka.actor.ActorSystem;
 import akka.actor.ClassicActorSystemProvider;

@@ -1,9 +1,9 @@
 /**
- * The gRPC services, which are thin codecs over {@code broker.api}. Start with {@code GrpcServer}. The subpackage
+ * The gRPC services, which are thin codecs over {@code requests}. Start with {@code GrpcServer}. The subpackage
  * {@code transport} receives the messages and enforces the limits of HTTP/2.
  *
  * <pre>
- *  transport ──▶ ClusterIdFilter ──▶ Akka gRPC's generated handler ──▶ *GrpcService ──▶ broker.api
+ *  transport ──▶ ClusterIdFilter ──▶ Akka gRPC's generated handler ──▶ *GrpcService ──▶ requests
  * </pre>
  *
  * <p>An expected failure is an {@code ApiError}, which {@code GrpcErrors} converts to a status and trailers. Any other

@@ -1,5 +1,5 @@
 /**
- * The HTTP API for monitoring and administration, a JSON codec over the {@code api} module. {@code ManagementServer}
+ * The HTTP API for monitoring and administration, a JSON codec over the {@code requests} module. {@code ManagementServer}
  * owns the port and its limits, and also serves Akka Management's {@code /cluster} routes and the bootstrap protocol.
  * {@code ManagementRoutes} finds the endpoint and checks whether changes are allowed.
  *
