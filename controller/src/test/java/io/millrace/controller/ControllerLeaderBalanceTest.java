@@ -29,6 +29,7 @@ import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.testing.Await;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -182,7 +183,7 @@ class ControllerLeaderBalanceTest {
 
     /** Advances the clock until the next request arrives, because the retry timer may not be set yet. */
     private TransferRequest awaitRetry() {
-        return replicas.awaitAssert(Duration.ofMinutes(1), () -> {
+        return Await.untilReturned(() -> {
             TIME.timePasses(Duration.ofMillis(100));
             return replicas.receiveMessage(Duration.ofSeconds(1));
         });
@@ -210,7 +211,7 @@ class ControllerLeaderBalanceTest {
         assertThat(describe().leaderBalance()).isEqualTo("transferring 2 leaders");
         first.succeed();
         second.reject(TransferFailure.UNREACHABLE);
-        replies.awaitAssert(() -> assertThat(describe().decisions())
+        Await.untilAsserted(() -> assertThat(describe().decisions())
                 .extracting(ControllerReply.Decision::request, ControllerReply.Decision::outcome)
                 .containsExactlyInAnyOrder(
                         tuple(
@@ -241,7 +242,7 @@ class ControllerLeaderBalanceTest {
         replicas.expectNoMessage(Duration.ZERO);
         first.succeed();
         second.succeed();
-        replies.awaitAssert(() -> assertThat(describe().decisions()).hasSize(2));
+        Await.untilAsserted(() -> assertThat(describe().decisions()).hasSize(2));
         advance(CYCLE);
         assertThat(describe().leaderBalance())
                 .as("reports from before the transfers are ignored")
@@ -357,7 +358,7 @@ class ControllerLeaderBalanceTest {
         replies.expectMessageClass(ControllerReply.LeadersPlanned.class);
         next().succeed();
         next().succeed();
-        replies.awaitAssert(() -> assertThat(describe().decisions()).hasSize(2));
+        Await.untilAsserted(() -> assertThat(describe().decisions()).hasSize(2));
     }
 
     @Test
@@ -373,7 +374,7 @@ class ControllerLeaderBalanceTest {
         replies.expectMessage(new ControllerReply.Unavailable("leadership transfers are already in progress"));
         next().succeed();
         next().succeed();
-        replies.awaitAssert(() -> assertThat(describe().decisions()).hasSize(2));
+        Await.untilAsserted(() -> assertThat(describe().decisions()).hasSize(2));
         replicas.expectNoMessage(Duration.ZERO);
 
         advance(Duration.ofMillis(1));

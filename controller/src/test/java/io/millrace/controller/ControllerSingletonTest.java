@@ -22,6 +22,7 @@ import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.testing.Await;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -96,7 +97,7 @@ class ControllerSingletonTest {
         }));
         TestProbe<ControllerReply> replies = KIT.createTestProbe();
         ActorRef<ControllerCommand> controller =
-                replies.awaitAssert(TIMEOUT, () -> singleton.join().local().orElseThrow());
+                Await.untilReturned(() -> singleton.join().local().orElseThrow());
 
         controller.tell(new ControllerCommand.RegisterBroker(
                 Optional.empty(),

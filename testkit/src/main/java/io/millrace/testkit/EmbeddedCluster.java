@@ -9,6 +9,7 @@ import io.millrace.node.config.SettingsLoader;
 import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -32,6 +33,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -72,7 +74,6 @@ public final class EmbeddedCluster implements AutoCloseable {
 
     private static final String ADMIN = "admin";
     private static final List<String> HOSTS = List.of("localhost", "127.0.0.1");
-    private static final long METADATA_POLL_MILLIS = 5;
 
     private final Path directory;
     private final String adminPassword = UUID.randomUUID().toString();
@@ -259,24 +260,19 @@ public final class EmbeddedCluster implements AutoCloseable {
      * @throws IllegalStateException if a broker has not applied them within 2 minutes
      */
     public void awaitMetadata() {
-        long deadlineNanos = System.nanoTime() + READY_TIMEOUT.toNanos();
         long latest = running.values().stream()
                 .mapToLong(Broker::appliedMetadataIndex)
                 .max()
                 .orElse(0);
-        running.forEach((id, broker) -> {
-            while (broker.appliedMetadataIndex() < latest) {
-                if (System.nanoTime() - deadlineNanos > 0) {
-                    throw new IllegalStateException("broker " + id + " did not apply the metadata in time");
-                }
-                try {
-                    Thread.sleep(METADATA_POLL_MILLIS);
-                } catch (InterruptedException e) {
-                    Thread.currentThread().interrupt();
-                    throw new IllegalStateException("interrupted while waiting for the metadata", e);
-                }
-            }
-        });
+        Callable<List<Integer>> lagging = () -> running.entrySet().stream()
+                .filter(broker -> broker.getValue().appliedMetadataIndex() < latest)
+                .map(Map.Entry::getKey)
+                .toList();
+        try {
+            Await.until("no broker lags behind the metadata", lagging, List::isEmpty, READY_TIMEOUT);
+        } catch (AssertionError e) {
+            throw new IllegalStateException(e.getMessage(), e);
+        }
     }
 
     /**

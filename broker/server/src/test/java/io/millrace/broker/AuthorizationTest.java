@@ -25,6 +25,7 @@ import io.millrace.protocol.v1.CreateAclsRequest;
 import io.millrace.protocol.v1.DeleteAclsRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,7 +43,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -369,7 +369,6 @@ class AuthorizationTest {
     }
 
     @Test
-    @Timeout(60)
     void traceShowsOnlyTheGroupsAndDeadLettersThatTheCallerMaySee() throws Exception {
         topic = "traced";
         prepare("CreateTopic", fill(body("CreateTopic")));
@@ -382,10 +381,10 @@ class AuthorizationTest {
         Acl describe = allow(Operation.DESCRIBE, Resource.group(group));
 
         grant(read, describe, allow(Operation.READ, Resource.topic("traced.dlq")));
-        String trace;
-        do {
-            trace = alice.send("TraceMessage", request);
-        } while (!trace.contains("DEAD_LETTERED"));
+        String trace = Await.until(
+                "the message is a dead letter",
+                () -> alice.send("TraceMessage", request),
+                response -> response.contains("DEAD_LETTERED"));
         assertThat(trace).contains("time to live", "Not passed");
 
         grant(read, describe);
@@ -684,12 +683,8 @@ class AuthorizationTest {
             assertThat(firstError(revoked)).isEqualTo(DENIED);
             assertThat(firstError(deleted)).isEqualTo("SESSION_EXPIRED");
             assertThat(firstError(subscription)).isEqualTo("SESSION_EXPIRED");
-            long deadline = System.nanoTime() + 60_000_000_000L;
-            while (admin.send("DescribeGroup", fill(body("DescribeGroup"))).contains("member_id")) {
-                assertThat(System.nanoTime() - deadline)
-                        .as("the members have not left")
-                        .isNegative();
-            }
+            Await.until("the members have left", () -> !admin.send("DescribeGroup", fill(body("DescribeGroup")))
+                    .contains("member_id"));
         }
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -84,13 +85,13 @@ class BackgroundWorkTest {
         call(admin, "CreateAcls", denial(denied, topic));
         produce("a");
 
-        assertThat(await(eve, "DescribeRoute", ROUTE, "PAUSED")).contains("User:" + user, missing);
+        assertThat(awaitResponse(eve, "DescribeRoute", ROUTE, "PAUSED")).contains("User:" + user, missing);
         assertThat(call(admin, "ResumeRoute", ROUTE)).contains("PAUSED");
-        await(admin, "GET /metrics", "", "millrace_routes_denied 1");
+        awaitResponse(admin, "GET /metrics", "", "millrace_routes_denied 1");
         assertThat(size("b")).isZero();
 
         call(admin, "DeleteAcls", denial(denied, topic));
-        assertThat(await(eve, "DescribeRoute", ROUTE, "routed_records: 1")).contains("RUNNING");
+        assertThat(awaitResponse(eve, "DescribeRoute", ROUTE, "routed_records: 1")).contains("RUNNING");
         call(admin, "CreateAcls", denial(denied, topic));
         call(eve, "DeleteRoute", ROUTE);
     }
@@ -100,14 +101,14 @@ class BackgroundWorkTest {
         route(eve, "r", "a", "b");
         call(admin, "DeleteUser", "{'name':'$U'}");
         produce("a");
-        await(admin, "DescribeRoute", ROUTE, "PAUSED");
+        awaitResponse(admin, "DescribeRoute", ROUTE, "PAUSED");
         String saved = broker.http("/api/v1/routes/" + user + ".r").body();
         call(admin, "DeleteRoute", ROUTE);
 
         call(admin, "ImportRoute", saved);
 
-        await(admin, "DescribeRoute", ROUTE, "access_denied: true");
-        await(admin, "GET /api/v1/health", "", "ROUTE_NOT_AUTHORIZED");
+        awaitResponse(admin, "DescribeRoute", ROUTE, "access_denied: true");
+        awaitResponse(admin, "GET /api/v1/health", "", "ROUTE_NOT_AUTHORIZED");
         assertThat(size("b")).isZero();
         assertThat(call(admin, "ResumeRoute", "{'name':'$U.r','takeOwnership':true}"))
                 .contains("User:admin", "RUNNING");
@@ -140,12 +141,12 @@ class BackgroundWorkTest {
         call(admin, "AlterTopic", "{'name':'$U.b','settings':{'max.message.bytes':'1024'}}");
         route(eve, "r", "a", "b");
         produce("a");
-        await(eve, "DescribeRoute", ROUTE, "rejected_records: 1");
+        awaitResponse(eve, "DescribeRoute", ROUTE, "rejected_records: 1");
 
         assertThat(call(eve, "ListDeadLetters", "{'topic':'$U.a'}")).contains("route " + user + ".r", "1024");
         assertThat(call(eve, "GetDeadLetter", "{'topic':'$U.a'}")).contains("dlq.route", "x".repeat(1_200));
         route(eve, "back", "a.dlq", "a");
-        await(eve, "DescribeRoute", ROUTE, "rejected_records: 2");
+        awaitResponse(eve, "DescribeRoute", ROUTE, "rejected_records: 2");
         assertThat(size("a.dlq")).isOne();
     }
 
@@ -252,17 +253,12 @@ class BackgroundWorkTest {
     }
 
     private void awaitSize(String topic, int records) {
-        while (size(topic) < records) {
-            Thread.onSpinWait();
-        }
+        Await.until(topic + " has " + records + " records", () -> size(topic) >= records);
     }
 
-    private String await(AnyRequestClient client, String request, String json, String expected) throws Exception {
-        String response;
-        do {
-            response = call(client, request, json);
-        } while (!response.contains(expected));
-        return response;
+    private String awaitResponse(AnyRequestClient client, String request, String json, String expected) {
+        return Await.until(
+                request + " returns " + expected, () -> call(client, request, json), it -> it.contains(expected));
     }
 
     private String call(AnyRequestClient client, String request, String json) throws Exception {

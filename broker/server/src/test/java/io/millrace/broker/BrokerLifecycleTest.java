@@ -30,6 +30,7 @@ import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
 import io.millrace.raft.runtime.RaftContext;
 import io.millrace.requests.health.Readiness;
+import io.millrace.testing.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.net.InetAddress;
@@ -256,11 +257,11 @@ class BrokerLifecycleTest {
         }
     }
 
-    private static void awaitSingleMember(TestBroker broker) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (broker.http("/cluster/members").body().split("\"node\":", -1).length != 2) {
-            assertThat(System.nanoTime()).isLessThan(deadline);
-        }
+    private static void awaitSingleMember(TestBroker broker) {
+        Await.until(
+                "the cluster has one member",
+                () -> broker.http("/cluster/members").body(),
+                members -> members.split("\"node\":", -1).length == 2);
     }
 
     private static String seedOf(TestBroker broker) {

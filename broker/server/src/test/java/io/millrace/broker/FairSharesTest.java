@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -75,9 +76,7 @@ class FairSharesTest {
                 .contains("TOO_MANY_GROUPS", "User:eve has used up its fair share of share_groups");
         succeed(bob, "AlterShareGroup", requests.get(125));
         assertThat(gauge("used", "share_groups")).isEqualTo(126);
-        while (!broker.http("/api/v1/health").body().contains("User:eve holds 125")) {
-            Thread.onSpinWait(); // until the next health check
-        }
+        Await.untilAsserted(() -> assertThat(broker.http("/api/v1/health").body()).contains("User:eve holds 125"));
     }
 
     @Test
@@ -87,9 +86,7 @@ class FairSharesTest {
             succeed(eve, "ScheduleMessages", request);
         }
         assertThat(eve.send("ScheduleMessages", request)).contains("TOO_MANY_SCHEDULED_MESSAGES", "fair share");
-        while (gauge("used", "scheduled_messages") != 10) {
-            Thread.onSpinWait(); // until the broker has refreshed the counts
-        }
+        Await.until("the broker has refreshed the counts", () -> gauge("used", "scheduled_messages") == 10);
         assertThat(eve.send("ScheduleMessages", request.replace("'t'", "'u'"))).contains("fair share");
         assertThat(eve.send("ScheduleMessages", request.replace("'t'", "'v'"))).contains("fair share");
         succeed(bob, "ScheduleMessages", request);

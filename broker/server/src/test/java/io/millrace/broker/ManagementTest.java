@@ -20,6 +20,7 @@ import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.testing.Await;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -33,7 +34,6 @@ import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
@@ -49,7 +49,6 @@ class ManagementTest extends SingleBrokerTestBase {
     private static String topic;
 
     @BeforeAll
-    @Timeout(120)
     static void prepare() throws Exception {
         openApi = new OpenApi(broker.http("/api/v1/openapi.yaml").body());
         topic = newTopic(1);
@@ -80,12 +79,11 @@ class ManagementTest extends SingleBrokerTestBase {
                 .build());
     }
 
-    private static JsonNode awaitHealthy() throws Exception {
-        JsonNode health = json(broker.http("/api/v1/health"));
-        while (!health.path("status").asText().equals("OK")) {
-            health = json(broker.http("/api/v1/health"));
-        }
-        return health;
+    private static JsonNode awaitHealthy() {
+        return Await.until(
+                "the broker is healthy",
+                () -> json(broker.http("/api/v1/health")),
+                health -> health.path("status").asText().equals("OK"));
     }
 
     private static void commit(String group, String of, long offset) {
@@ -255,7 +253,6 @@ class ManagementTest extends SingleBrokerTestBase {
     }
 
     @Test
-    @Timeout(60)
     void healthyBrokerReportsNoProblems() throws Exception {
         JsonNode health = awaitHealthy();
 

@@ -11,6 +11,7 @@ import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.requests.metrics.PrometheusText;
 import io.millrace.requests.metrics.PrometheusText.Family;
+import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -51,7 +52,6 @@ class MetricsTest extends SingleBrokerTestBase {
     }
 
     @Test
-    @Timeout(60)
     void clientTrafficIsCountedByTopic() throws Exception {
         String topic = newTopic(1);
         Map<String, Family> before = scrape();
@@ -100,9 +100,7 @@ class MetricsTest extends SingleBrokerTestBase {
         assertThat(value(after, "millrace_ready")).isEqualTo(1);
 
         admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build());
-        while (broker.http("/metrics").body().contains("topic=\"" + topic + "\"")) {
-            Thread.onSpinWait(); // until the broker has applied the deletion
-        }
+        Await.untilAsserted(() -> assertThat(broker.http("/metrics").body()).doesNotContain("topic=\"" + topic + "\""));
     }
 
     @Test
@@ -134,13 +132,10 @@ class MetricsTest extends SingleBrokerTestBase {
     }
 
     @Test
-    @Timeout(60)
     void dashboardAndAlertsUseOnlyExistingMetrics() throws Exception {
         triggerAllMetrics();
         System.gc(); // the GC pause metric appears after the first pause, and is recorded asynchronously
-        while (!scrape().containsKey("jvm_gc_pause_seconds")) {
-            Thread.onSpinWait();
-        }
+        Await.until("a GC pause is recorded", () -> scrape().containsKey("jvm_gc_pause_seconds"));
         Set<String> names = scrape().values().stream()
                 .flatMap(family -> family.samples.stream())
                 .map(PrometheusText.Sample::name)
@@ -170,8 +165,6 @@ class MetricsTest extends SingleBrokerTestBase {
                         .addOffsets(PartitionCommit.newBuilder().setTopic(topic).setPartition(0))
                         .build());
         String lag = "millrace_group_lag_records{group=\"lagging\",topic=\"" + topic + "\"} 1.0";
-        while (!broker.http("/metrics").body().contains(lag)) {
-            Thread.onSpinWait(); // until the lag has been sampled
-        }
+        Await.until("the lag is sampled", () -> broker.http("/metrics").body().contains(lag));
     }
 }

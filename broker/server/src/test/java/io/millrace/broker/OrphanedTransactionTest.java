@@ -2,7 +2,6 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import com.google.protobuf.ByteString;
@@ -36,8 +35,8 @@ import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.Transaction;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -97,10 +96,7 @@ class OrphanedTransactionTest {
                     partition);
 
             // The live transaction is older, so every check that has found an orphan has seen it too.
-            TestProbe.create(broker.broker().system()).awaitAssert(Duration.ofSeconds(60), () -> {
-                assertThat(broker.http("/metrics").body()).contains("millrace_transactions_orphaned_total 2.0");
-                return null;
-            });
+            Await.untilAsserted(() -> assertThat(broker.http("/metrics").body()).contains("millrace_transactions_orphaned_total 2.0"));
             transactions.commitTransaction(
                     EndTransactionRequest.newBuilder().setTransaction(live).build());
 

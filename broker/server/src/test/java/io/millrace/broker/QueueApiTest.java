@@ -43,6 +43,7 @@ import io.millrace.protocol.v1.ShareMessage.State;
 import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.testing.Await;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -424,11 +425,11 @@ class QueueApiTest extends SingleBrokerTestBase {
     }
 
     private ShareMessage awaitState(long offset, State state) {
-        MessageTrace trace;
-        do {
-            trace = trace(offset);
-        } while (trace.getShareGroupsCount() == 0 || trace.getShareGroups(0).getState() != state);
-        return trace.getShareGroups(0);
+        return Await.until(
+                        "offset " + offset + " is " + state,
+                        () -> trace(offset).getShareGroupsList(),
+                        groups -> !groups.isEmpty() && groups.get(0).getState() == state)
+                .get(0);
     }
 
     private void produceKeys(String... keys) {
@@ -493,11 +494,7 @@ class QueueApiTest extends SingleBrokerTestBase {
     }
 
     private List<DeadLetter> awaitDeadLetters(String group, int count) {
-        List<DeadLetter> found = deadLetters(group);
-        while (found.size() < count) {
-            found = deadLetters(group);
-        }
-        return found;
+        return Await.until("there are " + count + " dead letters", () -> deadLetters(group), it -> it.size() >= count);
     }
 
     private final class Worker implements StreamObserver<ReceiveResponse> {

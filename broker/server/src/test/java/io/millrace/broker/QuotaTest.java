@@ -25,13 +25,12 @@ import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.SubscribePartition;
 import io.millrace.protocol.v1.SubscribeRequest;
 import io.millrace.protocol.v1.SubscribeResponse;
+import io.millrace.testing.Await;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -169,9 +168,7 @@ class QuotaTest extends SingleBrokerTestBase {
                 .build());
         member.next(response -> response.getAssignment().getPartitionsCount() > 0);
         long waits = fetchWaits();
-        while (fetchWaits() == waits) { // until a fetch of the member has timed out
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
-        }
+        Await.until("a fetch of the member has timed out", () -> fetchWaits() != waits);
 
         alter(AlterQuotaRequest.newBuilder().setFetchBytesPerSecond(100_000_000));
 
@@ -218,14 +215,15 @@ class QuotaTest extends SingleBrokerTestBase {
     }
 
     /** The broker notices a closed connection with a delay. */
-    private static RawNativeConnection connectWhenAllowed() throws Exception {
-        while (true) {
+    private static RawNativeConnection connectWhenAllowed() {
+        return Await.untilReturned(() -> {
             RawNativeConnection connection = new RawNativeConnection(broker);
-            if (!connection.handshake("ProduceStream", "").hasError()) {
-                return connection;
+            if (connection.handshake("ProduceStream", "").hasError()) {
+                connection.close();
+                throw new AssertionError("the broker rejects the connection");
             }
-            connection.close();
-        }
+            return connection;
+        });
     }
 
     private static final class Responses<T> implements StreamObserver<T> {

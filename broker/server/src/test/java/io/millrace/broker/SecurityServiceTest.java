@@ -28,6 +28,7 @@ import io.millrace.protocol.v1.QuotaListing;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.SecurityServiceGrpc.SecurityServiceBlockingStub;
 import io.millrace.protocol.v1.UserListing;
+import io.millrace.testing.Await;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -42,7 +43,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code SecurityService} over gRPC and HTTP against a real broker. */
@@ -231,7 +231,6 @@ class SecurityServiceTest {
     }
 
     @Test
-    @Timeout(60)
     void passwordsAppearNeitherInErrorsNorInTheAuditLog() throws Exception {
         HttpClient client = broker.httpClient(Optional.empty());
         for (String body :
@@ -248,10 +247,8 @@ class SecurityServiceTest {
                 .setPassword(PASSWORD)
                 .build());
 
-        while (Files.readAllLines(auditFile).stream()
-                .noneMatch(line -> line.contains("alter-user") && line.contains("audited"))) {
-            Thread.onSpinWait();
-        }
+        Await.until("the change is audited", () -> Files.readAllLines(auditFile).stream()
+                .anyMatch(line -> line.contains("alter-user") && line.contains("audited")));
         assertThat(Files.readString(auditFile)).doesNotContain(PASSWORD);
     }
 

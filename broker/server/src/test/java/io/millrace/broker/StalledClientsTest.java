@@ -22,6 +22,7 @@ import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -79,9 +80,7 @@ class StalledClientsTest {
                             .build());
                 }
             }
-            while (bufferedBytes(broker) < RESPONSE_MEMORY_BYTES / 5.0) {
-                Thread.onSpinWait();
-            }
+            Await.until("responses are buffered", () -> bufferedBytes(broker) >= RESPONSE_MEMORY_BYTES / 5.0);
             for (int round = 0; round < 20; round++) {
                 assertThat(read(broker)).isEqualTo(RECORDS);
                 assertThat(bufferedBytes(broker)).isLessThan(RESPONSE_MEMORY_BYTES);
@@ -90,9 +89,7 @@ class StalledClientsTest {
             for (RawNativeConnection connection : connections) {
                 connection.close();
             }
-            while (bufferedBytes(broker) > 0) {
-                Thread.onSpinWait();
-            }
+            Await.until("the memory is released", () -> bufferedBytes(broker) == 0);
         } finally {
             channels.forEach(ManagedChannel::shutdownNow);
         }
@@ -115,9 +112,7 @@ class StalledClientsTest {
             for (int i = 0; i < REQUESTS; i++) {
                 connection.send(request);
             }
-            while (!broker.http("/metrics").body().contains("OVERLOADED")) {
-                Thread.onSpinWait();
-            }
+            Await.until("a request is rejected", () -> broker.http("/metrics").body().contains("OVERLOADED"));
             assertThat(bufferedBytes(broker)).isLessThan(RESPONSE_MEMORY_BYTES);
             assertThat(read(broker)).isEqualTo(RECORDS);
 
@@ -136,9 +131,7 @@ class StalledClientsTest {
                                     .build())
                             .getResultsCount())
                     .isEqualTo(1_000);
-            while (bufferedBytes(broker) > 0) {
-                Thread.onSpinWait();
-            }
+            Await.until("the memory is released", () -> bufferedBytes(broker) == 0);
         }
     }
 
@@ -157,14 +150,10 @@ class StalledClientsTest {
                                 .setRecords(Records.newBuilder().addAllRecords(Collections.nCopies(10, bad))))
                         .build());
             }
-            while (!broker.http("/metrics").body().contains("OVERLOADED")) {
-                Thread.onSpinWait();
-            }
+            Await.until("a request is rejected", () -> broker.http("/metrics").body().contains("OVERLOADED"));
             assertThat(bufferedBytes(broker)).isLessThan(RESPONSE_MEMORY_BYTES / 8.0);
             channels.forEach(ManagedChannel::shutdownNow);
-            while (bufferedBytes(broker) > 0) {
-                Thread.onSpinWait();
-            }
+            Await.until("the memory is released", () -> bufferedBytes(broker) == 0);
         } finally {
             channels.forEach(ManagedChannel::shutdownNow);
         }

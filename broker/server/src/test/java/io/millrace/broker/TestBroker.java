@@ -15,6 +15,7 @@ import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -33,7 +34,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
@@ -144,30 +144,11 @@ public final class TestBroker implements AutoCloseable {
     }
 
     /** Waits until the client port and the HTTP port are open. */
-    public void awaitServing() throws Exception {
+    public void awaitServing() {
         HostPort client = settings.clientListener().address();
-        awaitSuccess(() -> {
-            try (Socket socket = new Socket(client.host(), client.port())) {
-                return socket;
-            }
-        });
+        Await.untilNotThrown("the client port is open", IOException.class, () -> new Socket(client.host(), client.port()).close());
         // An open HTTP port is not enough, because EarlyProbes holds it first, and closes it before the server starts.
-        awaitSuccess(() -> http("/alive"));
-    }
-
-    private static void awaitSuccess(Callable<?> attempt) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(READY_SECONDS_MAX);
-        while (true) {
-            try {
-                attempt.call();
-                return;
-            } catch (IOException e) {
-                if (System.nanoTime() > deadline) {
-                    throw e;
-                }
-                Thread.onSpinWait();
-            }
-        }
+        Await.untilNotThrown("the HTTP server responds", IOException.class, () -> http("/alive"));
     }
 
     public static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {

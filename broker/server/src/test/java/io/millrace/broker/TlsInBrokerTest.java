@@ -15,6 +15,7 @@ import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.requests.health.Finding;
 import io.millrace.requests.health.Problem;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -28,8 +29,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import javax.net.SocketFactory;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterAll;
@@ -75,9 +74,7 @@ class TlsInBrokerTest {
     private static void awaitMetric(String line) throws Exception {
         HttpClient client = broker.httpClient(Optional.of(broker.issueClient("ops")));
         HttpRequest scrape = HttpRequest.newBuilder(broker.httpUri("/metrics")).build();
-        while (!client.send(scrape, BodyHandlers.ofString()).body().contains(line)) {
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
-        }
+        Await.until("the metrics have " + line, () -> client.send(scrape, BodyHandlers.ofString()).body().contains(line));
     }
 
     @Test

@@ -20,6 +20,7 @@ import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.serialization.Serdes;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -219,7 +220,7 @@ class ConsumersTest extends StreamTestBase {
 
         assertThat(join(running.streamCompletion())).containsExactlyInAnyOrder("1#1", "1#2", "2#1", "2#2");
         join(running.drainAndShutdown());
-        await(() ->
+        Await.until("the backlog is empty", () ->
                 CLIENT.queueAdmin().describeGroup(group).partitions().stream().allMatch(one -> one.backlog() == 0));
         assertThat(read(input + ".dlq")).containsExactly("x");
     }

@@ -1,7 +1,5 @@
 package io.millrace.connectors;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import akka.actor.ActorSystem;
 import akka.stream.javadsl.Source;
 import com.typesafe.config.ConfigFactory;
@@ -19,7 +17,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
@@ -54,13 +51,6 @@ abstract class StreamTestBase {
 
     static <T> T join(CompletionStage<T> stage) {
         return stage.toCompletableFuture().join();
-    }
-
-    /** Repeats a request until it has the expected result. */
-    static void await(BooleanSupplier request) {
-        while (!request.getAsBoolean()) {
-            assertThat(Thread.interrupted()).isFalse();
-        }
     }
 
     static List<String> numbers(int from, int to) {

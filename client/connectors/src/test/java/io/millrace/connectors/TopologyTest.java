@@ -11,6 +11,7 @@ import io.millrace.connectors.processing.Topology;
 import io.millrace.connectors.processing.TumblingWindows;
 import io.millrace.connectors.processing.Windowed;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +56,7 @@ class TopologyTest extends StreamTestBase {
 
     private void process(long timeMillis, String value) {
         send(timeMillis, value);
-        await(() -> committed() == written);
+        Await.until("all records are committed", () -> committed() == written);
     }
 
     @Test
@@ -84,7 +85,7 @@ class TopologyTest extends StreamTestBase {
         var first = start(10);
         process(1, "a");
         var second = start(10);
-        await(() -> CLIENT.admin().describeGroup(group).partitions().stream()
+        Await.until("both members own partitions", () -> CLIENT.admin().describeGroup(group).partitions().stream()
                         .flatMap(one -> one.memberId().stream())
                         .distinct()
                         .count()

@@ -15,6 +15,7 @@ import io.millrace.client.consumer.TypedRecord;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionSettings;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -39,7 +40,7 @@ class TransactionalTest extends StreamTestBase {
                 .via(cancellation.flow())
                 .toMat(Sink.ignore(), DrainingControl::new)
                 .run(SYSTEM);
-        await(() -> highWatermark(output) > 0);
+        Await.until("there is output", () -> highWatermark(output) > 0);
         return running;
     }
 

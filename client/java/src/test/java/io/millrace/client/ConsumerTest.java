@@ -25,6 +25,7 @@ import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -36,7 +37,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.RepeatedTest;
@@ -98,14 +98,6 @@ class ConsumerTest {
         return IntStream.range(0, count).mapToObj(i -> "v" + i).toArray(String[]::new);
     }
 
-    private static void await(BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).isLessThan(deadline);
-            Thread.onSpinWait();
-        }
-    }
-
     @Test
     void metersReportProgressAndLagOfTheAssignedPartitions() {
         cluster.createTopic("orders", 2);
@@ -117,7 +109,7 @@ class ConsumerTest {
         consumer.pause(List.of(SECOND));
         consumer.seekToBeginning();
         values(consumer, 1);
-        await(() -> consumer.lag(SECOND).isPresent());
+        Await.until("the lag is known", () -> consumer.lag(SECOND).isPresent());
 
         assertThat(registry.get("millrace.consumer.records.consumed")
                         .functionCounter()
@@ -209,7 +201,7 @@ class ConsumerTest {
         produce(SECOND, numbered(10));
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withPollRecordsMax(4), FIRST, SECOND);
         consumer.seekToBeginning();
-        await(() -> cluster.fetchLog().size() == 4); // each partition got a response and sent its next fetch
+        Await.until("each partition has sent its second fetch", () -> cluster.fetchLog().size() >= 4);
         List<ConsumerRecord> first = consumer.poll(TIMEOUT);
         List<ConsumerRecord> second = consumer.poll(TIMEOUT);
         assertThat(first).hasSize(4);
@@ -227,7 +219,7 @@ class ConsumerTest {
         consumer.seekToBeginning();
         assertThat(values(consumer, 5)).startsWith("v0");
         consumer.seekToEnd(FIRST);
-        await(() -> consumer.position(FIRST).orElse(-1) == 5);
+        Await.until("the position is 5", () -> consumer.position(FIRST).orElse(-1) == 5);
         produce(FIRST, "new");
         assertThat(values(consumer, 1)).containsExactly("new");
         assertThatThrownBy(() -> consumer.seek(SECOND, 0)).isInstanceOf(IllegalStateException.class);
@@ -246,7 +238,7 @@ class ConsumerTest {
         consumer.seekToTimestamp(1_500);
         assertThat(values(consumer, 2)).containsExactly("at 2000", "at 3000");
         consumer.seekToTimestamp(9_000, FIRST);
-        await(() -> consumer.position(FIRST).orElse(-1) == 3);
+        Await.until("the position is 3", () -> consumer.position(FIRST).orElse(-1) == 3);
     }
 
     @Test
@@ -276,7 +268,7 @@ class ConsumerTest {
                         .withPollRecordsMax(1),
                 FIRST);
         consumer.seekToBeginning();
-        await(() -> cluster.fetchLog().size() >= 3);
+        Await.until("three fetches are sent", () -> cluster.fetchLog().size() >= 3);
         assertThat(consumer.poll(TIMEOUT)).hasSize(1);
         assertThat(cluster.fetchLog()).hasSize(3);
         assertThat(values(consumer, 19)).hasSize(19);
@@ -306,7 +298,7 @@ class ConsumerTest {
 
         Consumer latest = consumer(ConsumerSettings.DEFAULT.withAutoOffsetReset(OffsetResetStrategy.LATEST), FIRST);
         latest.seek(FIRST, 99);
-        await(() -> latest.position(FIRST).orElse(-1) == 5);
+        Await.until("the position is 5", () -> latest.position(FIRST).orElse(-1) == 5);
 
         Consumer strict = consumer(ConsumerSettings.DEFAULT.withAutoOffsetReset(OffsetResetStrategy.NONE), FIRST);
         assertThat(failureOf(strict).errorCode()).isEqualTo(ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -327,12 +319,12 @@ class ConsumerTest {
         Consumer consumer =
                 consumer(ConsumerSettings.DEFAULT.withFetchBytesMax(15_000).withPrefetchBytesMax(40_000), FIRST);
         consumer.seekToBeginning();
-        await(() -> cluster.fetchLog().size() >= 3);
+        Await.until("three fetches are sent", () -> cluster.fetchLog().size() >= 3);
         cluster.truncatePrefix("orders", 0, 7);
         List<Long> handled = new CopyOnWriteArrayList<>();
         consumer.forEach(WorkerSettings.DEFAULT.withQueueRecordsMax(1), record -> {
             if (record.offset() == 0) {
-                await(() -> cluster.fetchLog().contains("1<orders-0@7")
+                Await.until("the consumer has noticed the truncation", () -> cluster.fetchLog().contains("1<orders-0@7")
                         || Collections.frequency(cluster.fetchLog(), "1<orders-0@3") > 1);
             }
             handled.add(record.offset());
@@ -365,7 +357,7 @@ class ConsumerTest {
         produce(FIRST, "a", "b");
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withFetchWaitMax(Duration.ofSeconds(1)), FIRST);
         assertThat(values(consumer, 2)).containsExactly("a", "b");
-        await(() -> cluster.fetchLog().contains("1<orders-0@2")); // the fetch is now waiting at the end of the log
+        Await.until("a fetch waits at the end of the log", () -> cluster.fetchLog().contains("1<orders-0@2"));
         cluster.deleteTopic("orders");
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(4));
@@ -544,7 +536,7 @@ class ConsumerTest {
                 others.countDown();
             }
         });
-        await(() -> others.getCount() == 0 && consumer.position(FIRST).isPresent());
+        Await.until("the other records are handled", () -> others.getCount() == 0 && consumer.position(FIRST).isPresent());
         assertThat(first).isEmpty();
         assertThat(consumer.position(FIRST).orElseThrow()).isLessThanOrEqualTo(1 + 3 + 1);
         release.countDown();
@@ -599,9 +591,9 @@ class ConsumerTest {
                     seen.add(record.offset());
                 }));
         reader.start();
-        await(() -> consumer.position(FIRST).orElse(0) == 5);
+        Await.until("the position is 5", () -> consumer.position(FIRST).orElse(0) == 5);
         consumer.wakeup();
-        await(() -> reader.getState() == Thread.State.WAITING); // waiting for the worker to finish
+        Await.until("the reader waits for the worker", () -> reader.getState() == Thread.State.WAITING);
         release.countDown();
         reader.join();
         while (seen.size() < 10) {
@@ -625,7 +617,7 @@ class ConsumerTest {
             release.await();
             seen.add(record.offset());
         });
-        await(() -> started.getCount() == 0 && consumer.position(FIRST).orElse(0) == 5);
+        Await.until("a worker has started", () -> started.getCount() == 0 && consumer.position(FIRST).orElse(0) == 5);
         CompletableFuture<Void> closing = CompletableFuture.runAsync(consumer::close);
         assertThat(closing).isNotDone();
         release.countDown();

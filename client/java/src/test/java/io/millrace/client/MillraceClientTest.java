@@ -16,6 +16,7 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -128,10 +129,8 @@ class MillraceClientTest {
 
         held.release();
         sent.join();
-        while (fixture.client.openProducers() > 0) { // the release follows the record's callback
-            assertThat(Thread.interrupted()).as("timed out").isFalse();
-            Thread.onSpinWait();
-        }
+        // The release follows the record's callback.
+        Await.until("the producer is released", () -> fixture.client.openProducers() == 0);
     }
 
     @Test

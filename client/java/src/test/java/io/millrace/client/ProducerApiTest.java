@@ -20,6 +20,7 @@ import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -218,9 +219,7 @@ class ProducerApiTest {
         fixture.timers.advance(Duration.ofMinutes(1));
 
         // the metadata is refreshed in the background
-        while (catchThrowable(() -> producer.sendSync(value("1"))) != null) {
-            Thread.onSpinWait();
-        }
+        Await.untilAsserted(() -> producer.sendSync(value("1")));
         assertThat(cluster.values("orders", 2)).containsExactly("1");
     }
 

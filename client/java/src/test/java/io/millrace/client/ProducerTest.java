@@ -29,6 +29,7 @@ import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -331,9 +332,7 @@ class ProducerTest {
 
         fixture.timers.advance(Duration.ofMinutes(1));
         producer.sendSync(value("orders", "3"));
-        while (cluster.metadataLog().size() == 1) { // the metadata is refreshed in the background
-            Thread.onSpinWait();
-        }
+        Await.until("the metadata is refreshed", () -> cluster.metadataLog().size() > 1);
     }
 
     @Test
@@ -346,9 +345,7 @@ class ProducerTest {
         CompletableFuture<RecordMetadata> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(value("orders", "x")));
         // each metadata request times out after 30 s
-        while (fixture.timers.nanoTime() < Duration.ofMinutes(2).toNanos()) {
-            Thread.onSpinWait();
-        }
+        Await.until("2 minutes have passed", () -> fixture.timers.nanoTime() >= Duration.ofMinutes(2).toNanos());
         IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).restart());
 
         assertThat(sent.join().offset()).isZero();
@@ -682,9 +679,7 @@ class ProducerTest {
         CompletableFuture<RecordMetadata> slow =
                 producer.send(value("orders", "x").withPartition(0));
         // The first request to arrive gets the fault.
-        while (cluster.produceLog().isEmpty()) {
-            Thread.onSpinWait();
-        }
+        Await.until("a request arrives", () -> !cluster.produceLog().isEmpty());
         producer.send(value("orders", "y").withPartition(1)).join();
         assertThat(slow).isNotDone();
         held.release();
@@ -708,9 +703,7 @@ class ProducerTest {
             var unused = producer.send(lateTopicRecord("a", explicitPartition));
             return producer.sendSync(lateTopicRecord("b", explicitPartition));
         });
-        while (fixture.timers.nanoTime() < Duration.ofSeconds(5).toNanos()) {
-            assertThat(last).isNotDone();
-        }
+        assertPendingAfterFiveSeconds(last);
         cluster.createTopic("late", 1);
         assertThat(last.join().offset()).isEqualTo(1);
         assertThat(cluster.values("late", 0)).containsExactly("a", "b");
@@ -737,9 +730,7 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(FOREVER));
         CompletableFuture<RecordMetadata> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(lateTopicRecord("a", false)));
-        while (fixture.timers.nanoTime() < Duration.ofSeconds(5).toNanos()) {
-            assertThat(sent).isNotDone();
-        }
+        assertPendingAfterFiveSeconds(sent);
         fixture.timers.hold();
         fixture.client.close();
         assertThat(failureOf(sent).errorCode()).isIn(ErrorCode.CLOSED, ErrorCode.UNKNOWN_TOPIC);
@@ -870,9 +861,7 @@ class ProducerTest {
             second.complete(metadata);
         }));
         blocked.start();
-        while (blocked.getState() != Thread.State.TIMED_WAITING) {
-            Thread.onSpinWait();
-        }
+        Await.until("the send blocks", () -> blocked.getState() == Thread.State.TIMED_WAITING);
         Thread closing = new Thread(producer::close);
         closing.start();
         held.awaitArrival();
@@ -910,5 +899,11 @@ class ProducerTest {
 
     private static RuntimeException noLeader() {
         return FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.NO_LEADER, null, Map.of());
+    }
+
+    private void assertPendingAfterFiveSeconds(CompletableFuture<?> sent) {
+        long endNanos = Duration.ofSeconds(5).toNanos();
+        Await.until("5 virtual seconds have passed", () -> sent.isDone() || fixture.timers.nanoTime() >= endNanos);
+        assertThat(sent).isNotDone();
     }
 }

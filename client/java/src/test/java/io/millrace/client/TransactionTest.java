@@ -25,6 +25,7 @@ import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,11 +94,6 @@ class TransactionTest {
             assertThat(e.errorCode()).isEqualTo(code);
             assertThat(e.isOutcomeUnknown()).isEqualTo(code == ErrorCode.OUTCOME_UNKNOWN);
         });
-    }
-
-    private static void spinUnlessTimedOut() {
-        assertThat(Thread.interrupted()).isFalse();
-        Thread.onSpinWait();
     }
 
     private static void pollUntil(Consumer consumer, BooleanSupplier condition) {
@@ -314,9 +310,7 @@ class TransactionTest {
         pollUntil(consumer, () -> !consumer.assignment().isEmpty());
         GroupMetadata reader = consumer.groupMetadata();
         cluster.groups().expireAll();
-        while (consumer.memberId().orElseThrow().equals(reader.memberId())) {
-            spinUnlessTimedOut();
-        }
+        Await.until("the consumer has rejoined", () -> !consumer.memberId().orElseThrow().equals(reader.memberId()));
         assertThat(consumer.groupMetadata()).isEqualTo(reader);
         pollUntil(consumer, () -> !consumer.groupMetadata().equals(reader));
 
@@ -337,10 +331,10 @@ class TransactionTest {
         List<Long> seen = new CopyOnWriteArrayList<>();
         CompletableFuture<Void> running =
                 CompletableFuture.runAsync(() -> consumer.forEach(record -> seen.add(record.offset())));
-        while (!cluster.groups().committed().contains("input-0@4")) {
-            fixture.timers.advance(Duration.ofNanos(1_000));
-            spinUnlessTimedOut();
-        }
+        Await.until("the offset after the last marker is committed", () -> {
+            fixture.timers.advance(Duration.ofMillis(1));
+            return cluster.groups().committed().contains("input-0@4");
+        });
         assertThat(consumer.lag(INPUT)).hasValue(0);
         consumer.wakeup();
         running.join();

@@ -1,5 +1,6 @@
 package io.millrace.objectstore;
 
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -9,8 +10,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * A SeaweedFS process that serves one S3 bucket on loopback, with authentication. While it runs, its credentials are
@@ -75,20 +74,16 @@ public final class SeaweedServer implements AutoCloseable {
 
     /** SeaweedFS creates a bucket when an administrator first writes to it. */
     private void awaitBucket(Path log) throws IOException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(90);
         try (ObjectStore store = ObjectStores.open(url("startup"))) {
-            while (true) {
-                try {
-                    ObjectStores.check(store, "");
-                    return;
-                } catch (IOException e) {
-                    if (!process.isAlive() || System.nanoTime() - deadline > 0) {
-                        close();
-                        throw new IOException("SeaweedFS did not start:\n" + Files.readString(log), e);
-                    }
-                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+            Await.untilNotThrown("the bucket is usable", IOException.class, () -> {
+                if (!process.isAlive()) {
+                    throw new AssertionError("weed has exited");
                 }
-            }
+                ObjectStores.check(store, "");
+            });
+        } catch (AssertionError e) {
+            close();
+            throw new IOException("SeaweedFS did not start:\n" + Files.readString(log), e);
         }
     }
 

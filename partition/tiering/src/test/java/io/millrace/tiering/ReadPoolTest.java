@@ -3,6 +3,7 @@ package io.millrace.tiering;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -26,11 +27,7 @@ class ReadPoolTest {
             assertThat(pool.submit("other", started::incrementAndGet)).isCompletedExceptionally();
 
             probe.complete("read");
-            while (!pool.submit("orders", () -> true)
-                    .exceptionally(failure -> false)
-                    .join()) {
-                assertThat(Thread.interrupted()).as("timed out").isFalse();
-            }
+            Await.untilAsserted(() -> pool.submit("orders", () -> true).join());
             assertThat(started).as("reads during the probe").hasValue(0);
         } finally {
             hanging.complete("read");

@@ -25,8 +25,8 @@ import io.millrace.raft.log.TestDisk;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -230,10 +230,9 @@ final class TieredGroup implements AutoCloseable {
 
     /** Repeats the periodic checks until an assertion holds. */
     void await(Runnable assertion) {
-        replies.awaitAssert(RaftFixtures.TIMEOUT, Duration.ofMillis(10), () -> {
+        Await.untilAsserted(() -> {
             check();
             assertion.run();
-            return true;
         });
     }
 

@@ -19,6 +19,7 @@ import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -213,10 +214,10 @@ public class LogWriterTest {
             fsyncsFor(writer, EntryType.DATA);
         }
         int endOfLast = 64 + count * 41; // the segment header plus frames with empty payloads
-        listener.awaitAssert(() -> {
+        Await.untilAsserted(() -> {
             SimulatedStorage corrupted = storage.copy();
             corrupted.flipBit("00000000000000000001.log", endOfLast - 2, 0);
-            return assertThatExceptionOfType(LogCorruptedException.class)
+            assertThatExceptionOfType(LogCorruptedException.class)
                     .isThrownBy(() -> SegmentedLog.open(corrupted, LogSettings.DEFAULT, OffsetReader.withoutOffsets()));
         });
     }
@@ -267,15 +268,9 @@ public class LogWriterTest {
         var writer = writer(FlushPolicy.every(50));
         int before = storage.flushes();
         fsyncsFor(writer, EntryType.DATA);
-        listener.awaitAssert(() -> {
-            assertThat(storage.flushes()).isEqualTo(before + 1);
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(storage.flushes()).isEqualTo(before + 1));
         fsyncsFor(writer, EntryType.DATA);
-        listener.awaitAssert(() -> {
-            assertThat(storage.flushes()).isEqualTo(before + 2);
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(storage.flushes()).isEqualTo(before + 2));
     }
 
     @Test

@@ -35,6 +35,7 @@ import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
 import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.transport.PeerTransport;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -190,10 +191,7 @@ class RaftActorTest {
         assertThat(status().role()).isEqualTo(Role.FOLLOWER);
 
         others.release();
-        owner.awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertThat(status().role()).isEqualTo(Role.PRE_CANDIDATE);
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(status().role()).isEqualTo(Role.PRE_CANDIDATE));
         TestProbe<String> next = KIT.createTestProbe();
         assertThat(electionLimiter
                         .newTicket(() -> next.getRef().tell("granted"))
@@ -266,7 +264,7 @@ class RaftActorTest {
             requestVote(SECOND, term);
             nextResponse();
         }
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(
+        Await.untilAsserted(() -> assertThat(
                         JOURNAL.persistedInStorage(journalId).size())
                 .isLessThan((int) terms));
         SnapshotTestKit.create(KIT.system()).failNextRead(journalId);
@@ -481,10 +479,7 @@ class RaftActorTest {
     }
 
     private static void awaitBlockedOn(TestDisk disk) {
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertThat(disk.blockedOperations()).isPositive();
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(disk.blockedOperations()).isPositive());
     }
 
     private static Entry entry(long index, long term) {

@@ -27,6 +27,7 @@ import io.millrace.raft.routing.TestMemberId;
 import io.millrace.raft.snapshot.Snapshot;
 import io.millrace.raft.snapshot.StateMachine;
 import io.millrace.raft.transport.PeerTransport;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -149,14 +150,10 @@ class SnapshotTransferTest {
     }
 
     private int awaitLeader() {
-        return KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            for (int member : members.keySet()) {
-                if (statusOf(member).role() == Role.LEADER) {
-                    return member;
-                }
-            }
-            throw new AssertionError("no member is the leader");
-        });
+        return Await.untilReturned(() -> members.keySet().stream()
+                .filter(member -> statusOf(member).role() == Role.LEADER)
+                .findFirst()
+                .orElseThrow(() -> new AssertionError("no member is the leader")));
     }
 
     private void propose(int leader) {
@@ -173,11 +170,7 @@ class SnapshotTransferTest {
     }
 
     private RaftStatus awaitStatus(int member, Predicate<RaftStatus> condition) {
-        return KIT.<RaftStatus>createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            RaftStatus status = statusOf(member);
-            assertThat(condition.test(status)).as("%s", status).isTrue();
-            return status;
-        });
+        return Await.until("member " + member + " has the expected status", () -> statusOf(member), condition);
     }
 
     private Snapshot awaitSnapshot(int member) {

@@ -2,7 +2,6 @@ package io.millrace.raft.transport;
 
 import static io.millrace.raft.transport.PeerFixtures.CLUSTER;
 import static io.millrace.raft.transport.PeerFixtures.GROUP;
-import static io.millrace.raft.transport.PeerFixtures.await;
 import static io.millrace.raft.transport.PeerFixtures.awaitClosed;
 import static io.millrace.raft.transport.PeerFixtures.id;
 import static io.millrace.raft.transport.PeerFixtures.readHeartbeat;
@@ -12,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.routing.GroupKey;
 import io.millrace.raft.routing.ReservedAddresses;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -62,7 +62,7 @@ class PeerConnectionsTest {
                 awaitClosed(introduction); // A broker connects back at once, but otherwise only on a tick.
             }
             sender.connect(receiver);
-            await(() -> sender.send(2));
+            Await.until("a frame is accepted", () -> sender.send(2));
             receiver.received.take();
             assertThat(receiver.unreachable).isEmpty();
             sender.close();
@@ -130,10 +130,10 @@ class PeerConnectionsTest {
         TestPeer receiver = broker(2);
         try (Socket socket = connectWithHandshake(receiver)) {
             write(socket, 80 << 20, new byte[100]);
-            await(() -> receiver.connections.receiveBufferBytes() > 0);
+            Await.until("the bytes are buffered", () -> receiver.connections.receiveBufferBytes() > 0);
             assertThat(receiver.connections.receiveBufferBytes()).isLessThan(1_000);
         }
-        await(() -> receiver.connections.receiveBufferBytes() == 0);
+        Await.until("the buffer is released", () -> receiver.connections.receiveBufferBytes() == 0);
     }
 
     @Test
@@ -248,7 +248,7 @@ class PeerConnectionsTest {
         sender.connect(receiver);
         long epoch = sender.routeTo(2).epoch();
         receiver.closeInboundConnections();
-        await(() -> sender.connections.routes().values().stream().anyMatch(route -> route.epoch() > epoch));
+        Await.until("the route has a new epoch", () -> sender.connections.routes().values().stream().anyMatch(route -> route.epoch() > epoch));
         assertThat(sender.send(2, new byte[] {3})).isTrue();
         assertThat(receiver.received.take().bytes()).isEqualTo(ByteBuffer.wrap(new byte[] {3}));
     }
@@ -327,13 +327,13 @@ class PeerConnectionsTest {
         sender.connect(receiver);
         receiver.throttle(1, 100);
         byte[] large = new byte[150 * (int) timeout.toMillis()]; // takes at least 1.5 timeouts
-        await(() -> !sender.send(2, large));
+        while (sender.send(2, large)) {} // fills the queue
         assertThat(sender.connections.framesDropped()).isOne();
         assertThat(sender.connections.send(2, new GroupKey(0, 0), List.of()))
                 .as("the metadata group has its own limit")
                 .isTrue();
 
-        await(() -> !receiver.received.isEmpty() || !receiver.unreachable.isEmpty());
+        Await.until("the frame arrives or the sender is unreachable", () -> !receiver.received.isEmpty() || !receiver.unreachable.isEmpty());
         assertThat(open).allSatisfy(peer -> assertThat(peer.unreachable).isEmpty());
     }
 }

@@ -1,7 +1,5 @@
 package io.millrace.raft.transport;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.millrace.raft.routing.GroupKey;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -9,8 +7,6 @@ import java.io.OutputStream;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 
 /** Helpers for tests of the peer protocol, including its frames on a plain socket. */
 final class PeerFixtures {
@@ -21,14 +17,6 @@ final class PeerFixtures {
 
     static PeerId id(int brokerId, int port) {
         return new PeerId(brokerId, brokerId, "127.0.0.1", port);
-    }
-
-    /** Waits for a condition. The test's timeout ends the wait. */
-    static void await(BooleanSupplier condition) {
-        while (!condition.getAsBoolean()) {
-            assertThat(Thread.currentThread().isInterrupted()).as("timed out").isFalse();
-            LockSupport.parkNanos(1_000_000);
-        }
     }
 
     static ByteBuffer concat(List<ByteBuffer> parts) {

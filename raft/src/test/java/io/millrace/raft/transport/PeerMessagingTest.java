@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import static io.millrace.raft.transport.PeerFixtures.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.BootstrapSetup;
@@ -18,6 +17,7 @@ import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.SerialName;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.routing.ReservedAddresses;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -175,6 +175,6 @@ class PeerMessagingTest {
         assertThat(PeerMessaging.tryTell(inboxOfTwo, "small", 5)).isTrue();
 
         two.peer.unthrottle(1);
-        await(() -> PeerMessaging.tryTell(inboxOfTwo, large, large.length));
+        Await.until("a large message is accepted", () -> PeerMessaging.tryTell(inboxOfTwo, large, large.length));
     }
 }

@@ -2,7 +2,6 @@ package io.millrace.raft.transport;
 
 import static io.millrace.raft.transport.PeerFixtures.CLUSTER;
 import static io.millrace.raft.transport.PeerFixtures.GROUP;
-import static io.millrace.raft.transport.PeerFixtures.await;
 import static io.millrace.raft.transport.PeerFixtures.id;
 import static io.millrace.raft.transport.PeerFixtures.write;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,6 +10,7 @@ import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.CertificateIdentity;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -153,7 +153,7 @@ class SecurePeerConnectionsTest {
                     assertThat(isAcceptedAsBroker1(impostor)).isFalse();
                 }
             }
-            await(() -> receiver.connections.rejections().connections() == impostors.size());
+            Await.until("all impostors are rejected", () -> receiver.connections.rejections().connections() == impostors.size());
 
             write(member, new FrameHeader(1, 2, 0, GROUP), 5);
             assertThat(receiver.received.take().bytes().remaining())
@@ -167,7 +167,7 @@ class SecurePeerConnectionsTest {
         TestPeer sender = open(1, TestTls.ofBroker(1));
         TestPeer receiver = open(2, TestTls.ofBroker(3));
         sender.connections.addPeer(receiver.id());
-        await(() -> sender.connections.rejections().connections() >= 2);
+        Await.until("two connections are rejected", () -> sender.connections.rejections().connections() >= 2);
         assertThat(sender.send(2)).isFalse();
         assertThat(receiver.connections.routes()).isEmpty();
     }

@@ -1,7 +1,6 @@
 package io.millrace.raft.transport;
 
-import static io.millrace.raft.transport.PeerFixtures.await;
-
+import io.millrace.testing.Await;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -73,13 +72,13 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
 
     /** Connects to a broker, and waits until both ends use the link. */
     void connect(TestPeer other) {
-        await(() -> connections.addPeer(other.id()));
+        Await.until("the peer is added", () -> connections.addPeer(other.id()));
         awaitRoute(other, other);
         other.awaitRoute(this, this);
     }
 
     void awaitRoute(TestPeer to, TestPeer via) {
-        await(() -> connections.routes().values().stream()
+        Await.until("the route exists", () -> connections.routes().values().stream()
                 .anyMatch(route ->
                         route.peer().equals(to.id()) && route.via() == via.id().brokerId()));
     }

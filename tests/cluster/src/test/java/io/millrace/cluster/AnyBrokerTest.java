@@ -21,6 +21,7 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -84,7 +85,7 @@ class AnyBrokerTest {
     void nonLeaderServesRequestAndReportsLeader() throws Exception {
         create("hinted", "1", "3");
         cluster.awaitLeader("hinted", 0);
-        ProcessCluster.await("all non-leaders report the leader", () -> {
+        Await.until("all non-leaders report the leader", () -> {
             List<Optional<Integer>> leaders = new ArrayList<>();
             for (int id = 1; id <= BROKERS; id++) {
                 ProduceResponse produced = messages(id).produce(request("hinted", "x"));
@@ -103,7 +104,7 @@ class AnyBrokerTest {
     void replicationUsesDedicatedConnections() {
         for (int id = 1; id <= BROKERS; id++) {
             int broker = id;
-            ProcessCluster.await(
+            Await.until(
                     "broker " + id + " is connected to both other brokers", () -> cluster.get(broker, "/metrics")
                             .filter(metrics -> metrics.body().lines().anyMatch("millrace_peer_connections 2.0"::equals))
                             .isPresent());
@@ -151,7 +152,7 @@ class AnyBrokerTest {
         produce(leader, "again", "old 1");
         produce(leader, "again", "old 2");
         int down = cluster.awaitController(); // the hardest case, because the deletion below needs a new controller
-        ProcessCluster.await(
+        Await.until(
                 "broker " + down + " has a replica",
                 () -> directories(down, "again").size() == 1);
         cluster.kill(down);
@@ -168,7 +169,7 @@ class AnyBrokerTest {
         for (int id = 1; id <= BROKERS; id++) {
             assertThat(values(id, "again")).containsExactly("new");
         }
-        ProcessCluster.await(
+        Await.until(
                 "the old files are deleted", () -> directories(down, "again").isEmpty());
     }
 

@@ -14,6 +14,7 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.objectstore.SeaweedServer;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -108,7 +109,7 @@ class BucketRestoreTest {
             assertThatThrownBy(tier::run).hasMessageContaining("brokers [3]");
 
             cluster.pause(3);
-            ProcessCluster.await("the topic is tiered", () -> catchThrowable(tier::run) == null);
+            Await.until("the topic is tiered", () -> catchThrowable(tier::run) == null);
             cluster.resume(3);
         }
         assertThat(ProcessCluster.awaitExit(cluster.process(3).orElseThrow())).isNotZero();
@@ -135,7 +136,7 @@ class BucketRestoreTest {
                                     "segment.bytes",
                                     Integer.toString(LOCAL_BYTES)));
             write(client, RECORDS_PER_PARTITION);
-            ProcessCluster.await(
+            Await.until(
                     "all records are uploaded, and most are no longer local",
                     () -> client.admin().describeTopic(TOPIC).partitions().stream()
                             .allMatch(partition -> partition

@@ -2,13 +2,13 @@ package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.testing.Await;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.message.FindCoordinatorRequestData;
 import org.apache.kafka.common.message.FindCoordinatorResponseData;
 import org.apache.kafka.common.message.HeartbeatRequestData;
@@ -119,12 +119,10 @@ final class ClassicGroupProbe implements AutoCloseable {
                 .setGroupId(member.groupId())
                 .setMemberId(member.memberId())
                 .setGenerationId(member.generationId());
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
-        Errors error;
-        do {
-            error = Errors.forCode(((HeartbeatResponseData) call(heartbeat, 3)).errorCode());
-        } while (error == result && System.nanoTime() - deadline < 0);
-        return error;
+        return Await.until(
+                "a heartbeat no longer returns " + result,
+                () -> Errors.forCode(((HeartbeatResponseData) call(heartbeat, 3)).errorCode()),
+                error -> error != result);
     }
 
     private static Socket connect(String address) throws IOException {

@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -41,7 +42,7 @@ class ClusterGrowthTest {
             cluster.start(3, seed);
             cluster.awaitReady(3);
             awaitVoters("1 VOTER", "2 VOTER", "3 VOTER");
-            ProcessCluster.await("the groups topic has three replicas", () -> cluster.page(2, "/api/v1/topics/__groups")
+            Await.until("the groups topic has three replicas", () -> cluster.page(2, "/api/v1/topics/__groups")
                     .filter(topic -> topic.path("replicationFactor").asInt() == 3)
                     .isPresent());
             administer("topic reassign orders --replication-factor 3");
@@ -91,7 +92,7 @@ class ClusterGrowthTest {
     }
 
     private void awaitVoters(String... expected) {
-        ProcessCluster.await("the voters are " + List.of(expected), () -> cluster.page(2, "/api/v1/voters")
+        Await.until("the voters are " + List.of(expected), () -> cluster.page(2, "/api/v1/voters")
                 .map(page -> page.path("members")
                         .valueStream()
                         .map(ClusterGrowthTest::describe)

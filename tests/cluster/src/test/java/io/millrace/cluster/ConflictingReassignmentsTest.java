@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -59,10 +60,10 @@ class ConflictingReassignmentsTest {
 
             Path output = directory.resolve("drain.out");
             Process drain = cluster.spawn(output, "broker", "drain", "3");
-            ProcessCluster.await("the drain has started", () -> read(output).contains("broker 3: 1 replica left"));
+            Await.until("the drain has started", () -> read(output).contains("broker 3: 1 replica left"));
             cluster.kill(3);
             String blockedReason = "big-0 has no leader: it cannot be reassigned until";
-            ProcessCluster.await("the drain reports why it is blocked", () -> read(directory.resolve("drain.out.err"))
+            Await.until("the drain reports why it is blocked", () -> read(directory.resolve("drain.out.err"))
                     .contains(blockedReason));
             assertThat(succeeds(cluster, "cluster", "status"))
                     .contains("draining: 1 left", "the drain of broker 3 is blocked: " + blockedReason);

@@ -9,6 +9,7 @@ import io.millrace.client.common.Credentials;
 import io.millrace.cluster.ProcessCluster.Result;
 import io.millrace.protocol.TopicName;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -133,7 +134,7 @@ class DisasterRecoveryTest {
             }
             assertThat(admin(cluster, "consume orders --until-end --group g").lines())
                     .contains("new0", "new1", "new2", "new3", "new4");
-            ProcessCluster.await(
+            Await.until(
                     "the cluster is healthy",
                     () -> cluster.administer("cluster", "status").exitCode() == 0);
         }
@@ -176,7 +177,7 @@ class DisasterRecoveryTest {
 
     private static void assertDelivered(ProcessCluster cluster, String options, String value) throws IOException {
         produce(cluster, "source" + options, value);
-        ProcessCluster.await(value + " is routed", () -> admin(cluster, "consume target --until-end")
+        Await.until(value + " is routed", () -> admin(cluster, "consume target --until-end")
                 .contains(value));
         assertThat(admin(cluster, "consume source --group g --until-end")).isEqualTo(value + "\n");
         assertThat(admin(cluster, "queue consume source --group q -n 1")).isEqualTo(value + "\n");
@@ -204,7 +205,7 @@ class DisasterRecoveryTest {
     }
 
     private static void awaitThreeVoters(ProcessCluster cluster, int broker, String path) {
-        ProcessCluster.await(
+        Await.until(
                 path + " has two voting followers without lag",
                 () -> cluster.page(broker, path).stream()
                                 .flatMap(page ->

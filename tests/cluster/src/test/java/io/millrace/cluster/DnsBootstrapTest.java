@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.TreeSet;
@@ -40,7 +41,7 @@ class DnsBootstrapTest {
             for (int id = 1; id <= BROKERS; id++) {
                 cluster.start(id);
             }
-            ProcessCluster.await(
+            Await.until(
                     "a broker has bootstrapped a cluster",
                     () -> members(cluster, 1).size() > 0 || members(cluster, 2).size() > 0);
             dns.setAddresses("late.test", "127.0.0.1", "127.0.0.2", "127.0.0.3");
@@ -80,7 +81,7 @@ class DnsBootstrapTest {
         }
         for (int id = 1; id <= BROKERS; id++) {
             int broker = id;
-            ProcessCluster.await(
+            Await.until(
                     "broker " + id + " sees all members",
                     () -> members(cluster, broker).size() == BROKERS);
         }

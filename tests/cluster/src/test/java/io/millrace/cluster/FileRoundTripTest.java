@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.protocol.Sha256;
+import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -75,7 +76,7 @@ class FileRoundTripTest {
             }
             for (int i = 0; i < TOPICS.size(); i++) {
                 Process produce = producers.get(i);
-                assertThat(produce.waitFor(ProcessCluster.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+                assertThat(produce.waitFor(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                         .isTrue();
                 assertThat(produce.exitValue())
                         .as(
@@ -141,7 +142,7 @@ class FileRoundTripTest {
 
     private static void awaitHighWatermarks(ProcessCluster cluster, long offset) {
         for (String topic : TOPICS) {
-            ProcessCluster.await("offset " + offset + " of " + topic + " is committed", () -> {
+            Await.until("offset " + offset + " of " + topic + " is committed", () -> {
                 int leader = cluster.awaitLeader(topic, 0);
                 return cluster.partition(leader, topic, 0)
                         .map(json -> json.path("highWatermark").asLong() >= offset)
@@ -157,7 +158,7 @@ class FileRoundTripTest {
                 .redirectOutput(to.toFile())
                 .redirectError(report.toFile())
                 .start();
-        assertThat(consume.waitFor(ProcessCluster.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+        assertThat(consume.waitFor(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                 .isTrue();
         assertThat(consume.exitValue()).as(ProcessCluster.tail(report)).isZero();
         return to;

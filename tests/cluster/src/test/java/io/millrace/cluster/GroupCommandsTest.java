@@ -8,6 +8,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -32,7 +33,7 @@ class GroupCommandsTest {
             write(cluster);
             Path output = directory.resolve("member.out");
             Process member = cluster.spawn(output, "consume", "work", "--group", "workers", "--format", "%p %o\\n");
-            ProcessCluster.await("all records are consumed", () -> lines(output).size() == RECORDS);
+            Await.until("all records are consumed", () -> lines(output).size() == RECORDS);
 
             JsonNode groups =
                     json(cluster.administer("group", "list", "--json")).path("groups");
@@ -66,7 +67,7 @@ class GroupCommandsTest {
             Process producer = cluster.spawn(directory.resolve("producer.out"), "produce", "work");
             producer.getOutputStream().write("one\ntwo\n".getBytes(StandardCharsets.UTF_8));
             producer.getOutputStream().flush();
-            ProcessCluster.await("both records are written", () -> total(cluster) == RECORDS + 2);
+            Await.until("both records are written", () -> total(cluster) == RECORDS + 2);
             producer.destroy();
             ProcessCluster.awaitExit(producer);
             assertThat(Files.readString(producerErrors)).startsWith("2 records acknowledged");

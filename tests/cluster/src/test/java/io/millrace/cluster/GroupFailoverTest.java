@@ -17,11 +17,13 @@ import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.MemberSubscription;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -96,15 +98,18 @@ class GroupFailoverTest {
             groups = GroupServiceGrpc.newBlockingStub(other).withDeadlineAfter(60, TimeUnit.SECONDS);
 
             // The rebalance continues without a rejoin: a revokes partitions, and b receives them.
-            HeartbeatResponse half = groups.heartbeat(heartbeat("a", a).build());
-            while (half.getMemberEpoch() == a.getMemberEpoch()) {
-                half = groups.heartbeat(heartbeat("a", a).build());
-            }
+            var successor = groups;
+            HeartbeatResponse half = Await.until(
+                    "a has a new epoch",
+                    () -> successor.heartbeat(heartbeat("a", a).build()),
+                    response -> response.getMemberEpoch() != a.getMemberEpoch());
             assertThat(partitions(half)).hasSize(3);
             groups.heartbeat(heartbeat("a", half).build());
-            while (partitions(b).size() < 3) {
-                b = groups.heartbeat(heartbeat("b", b).build());
-            }
+            var latest = new AtomicReference<>(b);
+            b = Await.until(
+                    "b has its partitions",
+                    () -> latest.updateAndGet(last -> successor.heartbeat(heartbeat("b", last).build())),
+                    response -> partitions(response).size() >= 3);
             List<Integer> all = new ArrayList<>(partitions(half));
             all.addAll(partitions(b));
             assertThat(all).containsExactlyInAnyOrder(0, 1, 2, 3, 4, 5);

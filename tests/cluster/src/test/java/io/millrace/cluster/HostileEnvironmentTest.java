@@ -8,6 +8,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Inet6Address;
@@ -111,14 +112,14 @@ class HostileEnvironmentTest {
         String warning = "millrace." + setting + " has ";
         List<Socket> idle = new ArrayList<>();
         try {
-            long deadline = System.nanoTime() + ProcessCluster.TIMEOUT.toNanos();
+            long deadline = System.nanoTime() + Await.TIMEOUT.toNanos();
             while (idle.size() < IDLE_CONNECTIONS) {
                 assertThat(System.nanoTime() - deadline)
                         .as("%s keeps accepting", setting)
                         .isNegative();
                 connect(port).ifPresent(idle::add);
             }
-            ProcessCluster.await(
+            Await.until(
                     setting + " rejects connections", () -> log(cluster).contains(warning));
 
             client.admin().createTopic(setting, 1, 1); // needs new files
@@ -155,7 +156,7 @@ class HostileEnvironmentTest {
                 CompletableFuture.runAsync(() -> client.admin().createTopic("late", 1, 1));
         Socket notAccepted = new Socket(InetAddress.getLoopbackAddress(), portOf(cluster.seeds()));
         try (notAccepted) {
-            ProcessCluster.await(
+            Await.until(
                     "the broker reports the problem and a replica fails",
                     () -> log(cluster).contains("FILE_DESCRIPTORS_LOW")
                             && log(cluster).contains("Too many open files"));
@@ -237,7 +238,7 @@ class HostileEnvironmentTest {
     }
 
     private static void awaitNoProblem(ProcessCluster cluster, String problem) {
-        ProcessCluster.await(problem + " is resolved", () -> {
+        Await.until(problem + " is resolved", () -> {
             String problems = problems(cluster);
             return !problems.isEmpty() && !problems.contains(problem);
         });

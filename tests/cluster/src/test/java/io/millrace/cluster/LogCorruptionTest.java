@@ -2,6 +2,7 @@ package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -37,13 +38,13 @@ class LogCorruptionTest {
                     .isZero();
             int leader = cluster.awaitLeader("kept", 0);
             int follower = leader % 3 + 1;
-            ProcessCluster.await("the follower is in sync", () -> isInSync(cluster, leader, follower));
+            Await.until("the follower is in sync", () -> isInSync(cluster, leader, follower));
 
             Path log = logOf(cluster, follower);
             flipBitIn(log);
             Path movedAside = log.resolveSibling(log.getFileName() + ".damaged");
-            ProcessCluster.await("the corrupt log is moved aside", () -> Files.isDirectory(movedAside));
-            ProcessCluster.await("the follower is in sync again", () -> isInSync(cluster, leader, follower));
+            Await.until("the corrupt log is moved aside", () -> Files.isDirectory(movedAside));
+            Await.until("the follower is in sync again", () -> isInSync(cluster, leader, follower));
             assertThat(Files.readString(cluster.outputOf(follower)))
                     .contains("continues with a damaged log", "a frame with an invalid checksum")
                     .contains("is quarantining its corrupted log");

@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.testing.Await;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Predicate;
@@ -78,7 +79,7 @@ class LostDirectoryTest {
     }
 
     private static void awaitPage(ProcessCluster cluster, String path, String what, Predicate<JsonNode> condition) {
-        ProcessCluster.await(
+        Await.until(
                 path + " shows " + what,
                 () -> cluster.page(1, path).filter(condition).isPresent());
     }

@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Order;
@@ -82,7 +83,7 @@ class MembershipTest {
     private static void awaitAllConnected(ProcessCluster cluster) {
         for (int id : List.of(2, 3, 1)) {
             cluster.awaitReady(id);
-            ProcessCluster.await("broker " + id + " reaches all brokers", () -> cluster.page(id, "/api/v1/brokers")
+            Await.until("broker " + id + " reaches all brokers", () -> cluster.page(id, "/api/v1/brokers")
                     .map(page -> page.findValues("alive"))
                     .filter(alive -> alive.size() == 3 && alive.stream().allMatch(JsonNode::booleanValue))
                     .isPresent());

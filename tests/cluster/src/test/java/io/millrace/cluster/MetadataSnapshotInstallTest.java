@@ -8,6 +8,7 @@ import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AdminServiceGrpc.AdminServiceBlockingStub;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -44,7 +45,7 @@ class MetadataSnapshotInstallTest {
             }
             for (int id = 1; id <= 3; id++) {
                 Path log = metadataLogOf(cluster, id);
-                ProcessCluster.await("the prefix of the log in " + log + " is truncated", () -> hasSnapshot(log));
+                Await.until("the prefix of the log in " + log + " is truncated", () -> hasSnapshot(log));
             }
 
             cluster.kill(3);

@@ -9,6 +9,7 @@ import io.millrace.client.common.TlsSettings;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -34,9 +35,9 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -48,9 +49,6 @@ import javax.net.ssl.SSLContext;
  * directory.
  */
 public final class ProcessCluster implements AutoCloseable {
-    /** The timeout for any condition. It is generous because build machines are shared. */
-    public static final Duration TIMEOUT = Duration.ofMinutes(3);
-
     /**
      * The port range is below those of the quickstart and of embedded clusters. Their tests run concurrently and could
      * take the port of a stopped broker.
@@ -424,7 +422,7 @@ public final class ProcessCluster implements AutoCloseable {
                 .redirectError(err.toFile())
                 .start();
         processes.add(process);
-        if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+        if (!process.waitFor(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
             throw new AssertionError("millrace " + List.of(arguments) + " timed out; stderr: " + Files.readString(err));
         }
         return new Result(process.exitValue(), Files.readString(out), Files.readString(err));
@@ -515,8 +513,8 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Waits for a process to exit and returns its exit code. */
     public static int awaitExit(Process process) throws InterruptedException {
-        if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-            throw new AssertionError("still running after " + TIMEOUT + ": " + process.info());
+        if (!process.waitFor(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+            throw new AssertionError("still running after " + Await.TIMEOUT + ": " + process.info());
         }
         return process.exitValue();
     }
@@ -537,7 +535,7 @@ public final class ProcessCluster implements AutoCloseable {
 
     public void awaitReady(int id) {
         try {
-            await("broker " + id + " is ready", () -> {
+            Await.until("broker " + id + " is ready", () -> {
                 brokers.forEach((other, process) -> {
                     if (!process.isAlive()) {
                         throw new AssertionError("broker " + other + " has exited");
@@ -556,29 +554,20 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Waits until any broker reports a controller over HTTP, and returns the controller's broker id. */
     public int awaitController() {
-        int[] found = new int[1];
-        await("there is a controller", () -> {
-            for (int id : brokers.keySet()) {
-                found[0] = page(id, "/api/v1/controller")
-                        .map(page -> page.path("brokerId").asInt())
-                        .orElse(0);
-                if (found[0] != 0) {
-                    return true;
-                }
-            }
-            return false;
-        });
-        return found[0];
+        Callable<Optional<Integer>> controller = () -> brokers.keySet().stream()
+                .flatMap(id -> page(id, "/api/v1/controller").stream())
+                .map(page -> page.path("brokerId").asInt())
+                .filter(id -> id != 0)
+                .findFirst();
+        return Await.until("there is a controller", controller, Optional::isPresent)
+                .orElseThrow();
     }
 
     /** Waits until a broker reports a running leader for the partition over HTTP, and returns the leader's id. */
     public int awaitLeader(String topic, int partition) {
-        int[] found = new int[1];
-        await("partition " + topic + "-" + partition + " has a leader", () -> {
-            found[0] = leader(topic, partition).orElse(0);
-            return found[0] != 0;
-        });
-        return found[0];
+        String what = "partition " + topic + "-" + partition + " has a leader";
+        return Await.until(what, () -> leader(topic, partition), Optional::isPresent)
+                .orElseThrow();
     }
 
     private Optional<Integer> leader(String topic, int partition) {
@@ -626,16 +615,6 @@ public final class ProcessCluster implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
-        }
-    }
-
-    public static void await(String what, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() > deadline) {
-                throw new AssertionError("Timed out after " + TIMEOUT.toMinutes() + " minutes waiting until " + what);
-            }
-            java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
         }
     }
 

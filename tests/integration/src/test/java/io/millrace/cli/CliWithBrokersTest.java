@@ -16,6 +16,7 @@ import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -384,12 +385,13 @@ class CliWithBrokersTest {
     }
 
     /** Waits until, on every broker, the array at the given JSON pointer of the topic has the given size. */
-    private static JsonNode awaitTopic(String topic, String pointer, int size) throws Exception {
+    private static JsonNode awaitTopic(String topic, String pointer, int size) {
         JsonNode page = JSON.missingNode();
-        for (int broker = 1; broker <= 3; broker++) {
-            do {
-                page = JSON.readTree(get(broker, "/api/v1/topics/" + topic));
-            } while (page.at(pointer).size() != size);
+        for (int broker : List.of(1, 2, 3)) {
+            page = Await.until(
+                    pointer + " has " + size + " elements on broker " + broker,
+                    () -> JSON.readTree(get(broker, "/api/v1/topics/" + topic)),
+                    seen -> seen.at(pointer).size() == size);
         }
         return page;
     }

@@ -25,6 +25,7 @@ import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
@@ -168,9 +169,7 @@ class ExtremeRecordsTest {
                                 .noneMatch(
                                         later -> later.offset() > it.offset() && Objects.equals(it.key(), later.key())))
                 .toList();
-        while (read(source, "compacted", all.size()).size() > latest.size()) {
-            assertThat(Thread.interrupted()).isFalse();
-        }
+        Await.until("the log is compacted", () -> read(source, "compacted", all.size()).size() <= latest.size());
         assertSame("compaction", read(source, "compacted", all.size()), latest);
     }
 
@@ -365,10 +364,8 @@ class ExtremeRecordsTest {
 
     /** Waits until the topic exists and has reached the offset. */
     static List<StoredRecord> read(MillraceClient client, String topic, long end) {
-        while (client.admin().listTopics(false).stream()
-                .noneMatch(it -> it.name().equals(topic))) {
-            assertThat(Thread.interrupted()).isFalse();
-        }
+        Await.until(topic + " exists", () -> client.admin().listTopics(false).stream()
+                .anyMatch(it -> it.name().equals(topic)));
         List<StoredRecord> records = new ArrayList<>();
         for (long offset = 0; offset < end; ) {
             assertThat(Thread.interrupted()).as(topic).isFalse();

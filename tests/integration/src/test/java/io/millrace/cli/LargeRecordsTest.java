@@ -14,6 +14,7 @@ import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.testing.Await;
 import io.millrace.testkit.MillraceExtension;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -119,9 +120,8 @@ class LargeRecordsTest {
                         "table",
                         Map.of("cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0"),
                         List.of());
-        while (source.reader("table", 0).fetch(0).join().records().stream().anyMatch(it -> it.offset() == 0)) {
-            assertThat(Thread.interrupted()).isFalse();
-        }
+        Await.until("the log is compacted", () -> source.reader("table", 0).fetch(0).join().records().stream()
+                .noneMatch(it -> it.offset() == 0));
 
         SOURCE.cluster().stopBroker(1);
         try (var own = source.newProducer()) { // This write needs broker 3 to have caught up.

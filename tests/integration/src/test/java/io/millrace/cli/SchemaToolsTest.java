@@ -10,6 +10,7 @@ import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SchemaSource;
 import io.millrace.client.admin.SchemaVersion;
+import io.millrace.testing.Await;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -170,12 +171,10 @@ class SchemaToolsTest {
         }
     }
 
-    private void awaitCopies(String topic, int count) throws InterruptedException {
-        while (target.admin().listTopics(false).stream()
-                        .noneMatch(it -> it.name().equals(topic))
-                || target.importer(topic, 0).endOffset() < count) {
-            Thread.sleep(20);
-        }
+    private void awaitCopies(String topic, int count) {
+        Await.until(topic + " exists", () -> target.admin().listTopics(false).stream()
+                .anyMatch(it -> it.name().equals(topic)));
+        Await.until(count + " records are copied", () -> target.importer(topic, 0).endOffset() >= count);
     }
 
     private void mirror(String topic) {

@@ -9,6 +9,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.StalledWriteListing.StalledWrite;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -17,7 +18,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.LockSupport;
+import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -30,8 +32,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(140)
 class StalledWritesTest {
-
-    private static final long POLL_NANOS = 200_000_000;
 
     private final EmbeddedCluster cluster = EmbeddedCluster.start(3);
     private final MillraceClient client = cluster.client();
@@ -97,24 +97,17 @@ class StalledWritesTest {
     }
 
     private String awaitStalled(String kind, String source) {
-        while (true) {
-            for (StalledWrite write : client.admin().listStalledWrites("").writes()) {
-                if (write.kind().equals(kind) && write.source().equals(source)) {
-                    return write.id();
-                }
-            }
-        }
+        Callable<Optional<StalledWrite>> found = () -> client.admin().listStalledWrites("").writes().stream()
+                .filter(write -> write.kind().equals(kind) && write.source().equals(source))
+                .findFirst();
+        return Await.until("the " + kind + " of " + source + " is stalled", found, Optional::isPresent)
+                .orElseThrow()
+                .id();
     }
 
     private String awaitHealth(Predicate<String> condition) {
         var brokers = client.admin().describeCluster().brokers();
-        while (true) {
-            String health = client.admin().describeHealth(brokers).toString();
-            if (condition.test(health)) {
-                return health;
-            }
-            LockSupport.parkNanos(POLL_NANOS);
-        }
+        return Await.until("the health is as expected", () -> client.admin().describeHealth(brokers).toString(), condition);
     }
 
     private List<String> firstTwo(String topic) {

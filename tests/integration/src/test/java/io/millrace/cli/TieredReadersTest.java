@@ -17,6 +17,7 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.SubscribeRequest;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -35,10 +36,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -100,7 +98,7 @@ class TieredReadersTest {
             producer.abortTransaction();
         }
         for (String topic : topics.keySet()) {
-            await(() -> remoteLogs(topic).allMatch(log -> log.localStartOffset() == TAIL));
+            Await.until("only the tail is on disk", () -> remoteLogs(topic).allMatch(log -> log.localStartOffset() == TAIL));
             client.admin().alterTopic(topic, Map.of("remote.log.copy.disable", "true"), List.of());
         }
         try (var producer = client.newProducer()) {
@@ -220,7 +218,7 @@ class TieredReadersTest {
                 cli("route create copy --from outage --to routed --from-beginning");
                 assertThat(take(1, () -> poll(kafka))).containsExactly("local");
                 assertThat(queue.receive(1, POLL)).isEmpty();
-                await(() -> cli("route describe copy").contains("object store"));
+                Await.until("the route reports the outage", () -> cli("route describe copy").contains("object store"));
                 assertThat(httpFetch("outage").statusCode()).isEqualTo(503);
                 assertThat(get("/api/v1/health")).contains("REMOTE_STORAGE_FAILING", "outage-0");
                 assertThat(metric("read_failures_total")).isPositive();
@@ -305,19 +303,11 @@ class TieredReadersTest {
 
     private static <T> List<T> take(int count, Supplier<Iterable<T>> poll) {
         List<T> taken = new ArrayList<>();
-        await(() -> {
+        Await.until("all records have arrived", () -> {
             poll.get().forEach(taken::add);
             return taken.size() >= count;
         });
         return taken;
-    }
-
-    private static void await(BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
-        while (!condition.getAsBoolean()) {
-            assertThat(deadline - System.nanoTime()).as("time left").isPositive();
-            LockSupport.parkNanos(10_000_000);
-        }
     }
 
     private static String cli(String command) {

@@ -20,6 +20,7 @@ import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -214,10 +215,11 @@ class WorkQueueTest {
             // A reminder needs a committed invoice, the consumer group and the scheduler.
             assertThat(cli("consume demo-reminders --from-beginning -n 1")).contains("payment-due", "order-");
             assertThat(cli("consume demo-orders.dlq --from-beginning -n 1")).contains("\"shipTo\":null");
-            while (admin.describeGroup("demo-shipping").partitions().stream()
-                    .allMatch(progress -> progress.delayed() == 0)) {
+            Await.until("the demo delays a retry", () -> {
                 assertThat(demo).as("the demo, before its first retry").isNotDone();
-            }
+                return admin.describeGroup("demo-shipping").partitions().stream()
+                        .anyMatch(progress -> progress.delayed() != 0);
+            });
         } finally {
             thread.interrupt();
         }
@@ -279,10 +281,8 @@ class WorkQueueTest {
     }
 
     private DeadLetter awaitDeadLetter(String group, String topic) {
-        ShareGroupDescription described;
-        do {
-            described = admin.describeGroup(group);
-        } while (described.partitions().stream().allMatch(progress -> progress.deadLettered() == 0));
+        Await.until("there is a dead letter", () -> admin.describeGroup(group).partitions().stream()
+                .anyMatch(progress -> progress.deadLettered() != 0));
         List<DeadLetter> letters = admin.listDeadLetters(group, topic, 10);
         assertThat(letters).hasSize(1);
         return letters.get(0);

@@ -7,6 +7,7 @@ import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.IOException;
 import java.net.http.HttpClient;
@@ -18,8 +19,6 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -65,9 +64,9 @@ class BrokerRevocationTest {
         HttpRequest request = HttpRequest.newBuilder(cluster.http(brokerId).resolve("/api/v1/health"))
                 .header("Authorization", "Basic " + Base64.getEncoder().encodeToString(credentials))
                 .build();
-        while (!condition.test(
-                client.send(request, HttpResponse.BodyHandlers.ofString()).body())) {
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
-        }
+        Await.until(
+                "broker " + brokerId + " reports the expected health",
+                () -> client.send(request, HttpResponse.BodyHandlers.ofString()).body(),
+                condition);
     }
 }

@@ -13,6 +13,7 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,13 +50,10 @@ class CompactedTopicClientTest {
                 producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("x"), null)).join();
             }
             PartitionReader reader = client.reader(TOPIC, 0);
-            FetchedRecords fetched;
-            do {
-                reader.fetch(END, new FetchOptions(1 << 20, 1, Duration.ofMillis(50)))
-                        .join();
-                fetched = reader.fetch(0, new FetchOptions(1 << 20, 1, Duration.ZERO))
-                        .join();
-            } while (fetched.nextOffset() < END || fetched.records().size() > 2);
+            FetchedRecords fetched = Await.until(
+                    "the log is compacted",
+                    () -> reader.fetch(0, new FetchOptions(1 << 20, 1, Duration.ZERO)).join(),
+                    seen -> seen.nextOffset() >= END && seen.records().size() <= 2);
             assertThat(fetched.records()).extracting(StoredRecord::offset).containsExactly(1L, 3L);
             assertThat(LongStream.range(0, END))
                     .map(offset -> client.admin()

@@ -23,6 +23,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.StoppedClusters;
 import java.io.ByteArrayOutputStream;
@@ -255,9 +256,7 @@ class DataFixtureTest {
             producer.send(record("table", "b", "replaced")).join();
             producer.send(record("table", "b", "latest")).join();
         }
-        while (read(client, "table", 3).size() > 2) {
-            client.reader("table", 0).fetch(3, FetchOptions.DEFAULT).join(); // waits at the end of the log
-        }
+        Await.until("the log is compacted", () -> read(client, "table", 3).size() <= 2);
     }
 
     private static ProducerRecord record(String topic, String key, String value) {

@@ -26,6 +26,7 @@ import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.IOException;
 import java.net.URI;
@@ -334,10 +335,10 @@ class EventBusTest {
     }
 
     private void assertDeadLetters(String... reasons) {
-        List<DeadLetter> letters;
-        do {
-            letters = client.queueAdmin().listDeadLetters(name, name, 10);
-        } while (letters.size() < reasons.length);
+        List<DeadLetter> letters = Await.until(
+                "the dead letters are written",
+                () -> client.queueAdmin().listDeadLetters(name, name, 10),
+                found -> found.size() >= reasons.length);
         assertThat(letters).zipSatisfy(List.of(reasons), (letter, reason) -> assertThat(letter.reason())
                 .contains(reason));
     }

@@ -13,6 +13,7 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,8 +26,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
@@ -36,7 +35,6 @@ import org.junit.jupiter.api.Test;
 /** Tests group consumers with worker threads against real brokers. */
 @Tag("slow")
 class GroupConsumingTest {
-    private static final long TIMEOUT_SECONDS = 120;
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 6;
 
@@ -76,14 +74,6 @@ class GroupConsumingTest {
                         threads));
     }
 
-    private static void await(BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).isLessThan(deadline);
-            Thread.onSpinWait();
-        }
-    }
-
     private static void produce(Producer producer, int from, int to) {
         IntStream.range(from, to).forEach(i -> {
             var unused = producer.send(
@@ -109,7 +99,7 @@ class GroupConsumingTest {
                 written += 600;
             }
             int all = written;
-            await(() -> values.size() == all);
+            Await.until("all records are handled", () -> values.size() == all);
             members.forEach(Member::leave);
             assertThat(handled).hasSize(PARTITIONS);
             // Graceful rebalances cause no duplicates and no reordering.
@@ -133,7 +123,7 @@ class GroupConsumingTest {
                 produce(producer, written + 600, written + 1_200);
                 written += 1_200;
                 int all = written;
-                await(() -> values.size() == all);
+                Await.until("all records are handled", () -> values.size() == all);
                 cluster.startBroker(broker);
             }
             members.forEach(Member::leave);

@@ -11,6 +11,7 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -87,9 +88,8 @@ class GroupRebalanceTest {
             second.stopped = true;
             secondEnds.get();
             sent += produce(client, 300);
-            while (count(handled) < sent) {
-                Thread.onSpinWait();
-            }
+            long total = sent;
+            Await.until("all records are handled", () -> count(handled) >= total);
             third.stopped = true;
             thirdEnds.get();
 

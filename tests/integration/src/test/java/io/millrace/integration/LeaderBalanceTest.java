@@ -17,6 +17,7 @@ import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -27,12 +28,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -41,7 +39,6 @@ import org.junit.jupiter.api.Test;
 class LeaderBalanceTest {
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 12;
-    private static final long TIMEOUT_SECONDS = 120;
     private static final Map<String, String> FAST_BALANCING = Map.of(
             "millrace.leader-balance.report-interval", "250 ms",
             "millrace.leader-balance.cycle-interval", "1 s",
@@ -65,19 +62,7 @@ class LeaderBalanceTest {
 
     private static Map<Integer, Integer> awaitLeaders(
             MillraceClient client, Predicate<Map<Integer, Integer>> condition) {
-        return await(() -> leaders(client), condition, counts -> "leader counts by broker: " + counts);
-    }
-
-    private static <T> T await(Supplier<T> probe, Predicate<T> condition, Function<T, String> describe) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
-        while (true) {
-            T seen = probe.get();
-            if (condition.test(seen)) {
-                return seen;
-            }
-            assertThat(System.nanoTime()).as(() -> describe.apply(seen)).isLessThan(deadline);
-            LockSupport.parkNanos(50_000_000);
-        }
+        return Await.until("the brokers have the expected leader counts", () -> leaders(client), condition);
     }
 
     private static boolean areBalanced(Map<Integer, Integer> counts) {
@@ -112,8 +97,10 @@ class LeaderBalanceTest {
                     "leaders were balanced %d ms after the restart (settle time 2 s, cycle interval 1 s)%n",
                     Duration.ofNanos(System.nanoTime() - startedNanos).toMillis());
             // The controller learns of the last transfer slightly later.
-            String page =
-                    await(() -> controllerPage(cluster), now -> now.contains("\"underReplicated\" : 0"), now -> now);
+            String page = Await.until(
+                    "all replicas are in sync",
+                    () -> controllerPage(cluster),
+                    now -> now.contains("\"underReplicated\" : 0"));
             assertThat(page).contains("of the mean load, broker 2 at 0%");
         }
     }
@@ -121,16 +108,16 @@ class LeaderBalanceTest {
     private static void checkMinInSyncReplicasIsDynamic(MillraceClient client) {
         ProducerSettings shortTimeout = ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofSeconds(1));
         try (Producer producer = client.newProducer(shortTimeout)) {
-            Supplier<String> sent = () -> producer.send(
+            Callable<String> sent = () -> producer.send(
                             ProducerRecord.of(TOPIC, Bytes.utf8("x")).withPartition(0))
                     .handle((metadata, thrown) -> thrown instanceof MillraceException failure
                             ? failure.errorCode().name()
                             : "written")
                     .join();
             client.admin().alterTopic(TOPIC, Map.of("min.insync.replicas", "3"), List.of());
-            var unused = await(sent, "NOT_ENOUGH_REPLICAS"::equals, outcome -> outcome);
+            Await.until("a write is rejected", sent, "NOT_ENOUGH_REPLICAS"::equals);
             client.admin().alterTopic(TOPIC, Map.of(), List.of("min.insync.replicas"));
-            unused = await(sent, "written"::equals, outcome -> outcome);
+            Await.until("a write succeeds", sent, "written"::equals);
         }
     }
 
@@ -181,11 +168,11 @@ class LeaderBalanceTest {
                         .setReplicationFactor("narrow", 2, false, false)
                         .reassignments())
                 .hasSize(6);
-        TopicDescription topic = await(
+        TopicDescription topic = Await.until(
+                "each partition has two replicas",
                 () -> client.admin().describeTopic("narrow"),
                 current -> current.partitions().stream()
-                        .allMatch(partition -> partition.replicas().size() == 2),
-                TopicDescription::toString);
+                        .allMatch(partition -> partition.replicas().size() == 2));
         assertThat(topic.replicationFactor()).isEqualTo(2);
     }
 
@@ -200,8 +187,8 @@ class LeaderBalanceTest {
         }
         int replicas = client.admin().listBrokers().get(0).replicas();
         assertThat(client.admin().drainBroker(1, false).reassignments()).hasSize(replicas);
-        BrokerListing drained = await(
-                () -> client.admin().listBrokers().get(0), broker -> broker.leaders() == 0, BrokerListing::toString);
+        BrokerListing drained = Await.until(
+                "broker 1 leads nothing", () -> client.admin().listBrokers().get(0), broker -> broker.leaders() == 0);
         assertThat(drained.replicas()).isEqualTo(replicas);
     }
 
@@ -228,18 +215,15 @@ class LeaderBalanceTest {
     }
 
     private static ReplicaRebalancePlan awaitPlan(MillraceClient client, Predicate<ReplicaRebalancePlan> condition) {
-        return await(
-                () -> client.admin().rebalanceReplicas(true),
-                condition,
-                plan -> plan + ", in progress: " + client.admin().listReassignments());
+        return Await.until("the plan is as expected", () -> client.admin().rebalanceReplicas(true), condition);
     }
 
     /** Waits for a plan that reflects the current leaders, which the controller learns from the brokers' reports. */
     private static LeaderRebalancePlan awaitPlan(MillraceClient client) {
-        return await(
+        return Await.until(
+                "the plan shows the load of broker 1",
                 () -> client.admin().rebalanceLeaders(true),
-                plan -> plan.brokers().stream().anyMatch(load -> load.brokerId() == 1 && load.before() > 2.9),
-                LeaderRebalancePlan::toString);
+                plan -> plan.brokers().stream().anyMatch(load -> load.brokerId() == 1 && load.before() > 2.9));
     }
 
     private static void assertTransferFails(

@@ -16,6 +16,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testing.Await;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -83,9 +84,7 @@ class MigrationTest {
         assertThatThrownBy(() -> importer.append(1, records, far + 9)).hasMessageContaining("deduplication");
         target.admin()
                 .alterTopic("gaps", Map.of("deduplication.window.ms", "off"), List.of("deduplication.window.records"));
-        while (send(target, "gaps", "a") == 0) {
-            assertThat(Thread.interrupted()).isFalse(); // The replica applies the setting a little later.
-        }
+        Await.until("the replica has applied the setting", () -> send(target, "gaps", "a") != 0);
 
         importer.append(2, records, far + 9);
         target.admin().alterTopic("gaps", Map.of("deduplication.window.ms", "60000"), List.of());
@@ -100,9 +99,7 @@ class MigrationTest {
                         "gaps",
                         Map.of("deduplication.window.ms", "off", "cleanup.policy", "compact", "segment.ms", "1"),
                         List.of("deduplication.window.records"));
-        while (read(target, "gaps").size() > 3) {
-            assertThat(Thread.interrupted()).isFalse();
-        }
+        Await.until("the log is compacted", () -> read(target, "gaps").size() <= 3);
         assertThat(read(target, "gaps")).map(StoredRecord::offset).containsExactly(4L, far + 7, far + 9);
     }
 
@@ -142,9 +139,10 @@ class MigrationTest {
         send(source, topic, "first");
         Thread running = new Thread(() -> mirror("--topics " + topic));
         running.start();
-        while (target.reader(topic, 0).fetch(0).join().records().isEmpty()) {
+        Await.until("the record is copied", () -> {
             assertThat(running.isAlive()).isTrue();
-        }
+            return !target.reader(topic, 0).fetch(0).join().records().isEmpty();
+        });
         running.interrupt();
         running.join();
     }

@@ -24,6 +24,7 @@ import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -43,10 +44,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
@@ -127,7 +126,7 @@ class NamedListenersTest {
 
     @BeforeEach
     void awaitLeaders() throws Exception {
-        until(() -> metadata("open", 12).errorCounts().keySet().equals(Set.of(Errors.NONE)));
+        Await.until("all partitions have leaders", () -> metadata("open", 12).errorCounts().keySet().equals(Set.of(Errors.NONE)));
     }
 
     @AfterAll
@@ -263,7 +262,7 @@ class NamedListenersTest {
         restarted.whenReady().toCompletableFuture().join();
         String address = "localhost:" + port("late", 2);
 
-        until(() -> cli("cluster -b " + address).matches("(?s).*2 +late +" + address + " +SASL_PLAINTEXT.*"));
+        Await.until("the new listener is advertised", () -> cli("cluster -b " + address).matches("(?s).*2 +late +" + address + " +SASL_PLAINTEXT.*"));
         assertThat(cli("broker list -b " + address)).containsPattern("1 +- +up").contains(address);
         try (Admin admin = Admin.create(kafka("sasl"))) {
             var broker = new ConfigResource(ConfigResource.Type.BROKER, "2");
@@ -402,14 +401,5 @@ class NamedListenersTest {
     private static void assertFails(Runnable call, ErrorCode expected) {
         assertThatThrownBy(call::run).isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
                 .isEqualTo(expected));
-    }
-
-    private static void until(Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (!condition.call()) {
-            assertThat(deadline - System.nanoTime())
-                    .as("time left for the condition")
-                    .isPositive();
-        }
     }
 }

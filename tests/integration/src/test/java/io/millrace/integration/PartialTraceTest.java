@@ -8,6 +8,7 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -39,9 +40,11 @@ class PartialTraceTest {
             assertThat(trace.warnings()).contains("The replica on broker " + first + " is unavailable.");
 
             cluster.stopBroker(first % 3 + 1);
-            do { // a coordinator on the last broker responds until it notices that it has no quorum
-                trace = client.admin().traceMessage(single.partition(), 0);
-            } while (trace.warnings().isEmpty());
+            // A coordinator on the last broker responds until it notices that it has no quorum.
+            trace = Await.until(
+                    "the trace has a warning",
+                    () -> client.admin().traceMessage(single.partition(), 0),
+                    seen -> !seen.warnings().isEmpty());
             assertThat(trace.status()).isEqualTo("FOUND");
             assertThat(trace.warnings()).anyMatch(warning -> warning.startsWith("Some share groups may be missing"));
         }

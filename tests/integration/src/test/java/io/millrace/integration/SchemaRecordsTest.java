@@ -18,6 +18,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.schema.WireFormat;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -27,7 +28,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -199,7 +199,7 @@ class SchemaRecordsTest {
                     .forEach(partition -> replicas.put(new TopicPartition(topic, partition), List.of(1, 2, 3)));
         }
         client.admin().reassignPartitions(replicas, false);
-        await(() -> client.admin().listReassignments().isEmpty());
+        Await.until("the reassignment is complete", () -> client.admin().listReassignments().isEmpty());
         try (Producer producer = client.newProducer();
                 QueueConsumer queue = client.queue("workers", "source")) {
             producer.sendSync(cached);
@@ -209,7 +209,7 @@ class SchemaRecordsTest {
             fillSource(producer, id);
             var fetch = CompletableFuture.supplyAsync(() -> first("source", FILTER), task -> new Thread(task).start());
             assertThat(queue.receive(1, Duration.ofMillis(100))).isEmpty();
-            await(() -> client.routes().describe("route").toString().contains("schema registry"));
+            Await.until("the route reports the outage", () -> client.routes().describe("route").toString().contains("schema registry"));
             var write = producer.send(uncached);
             producer.sendSync(cached);
             assertThat(unknown).isNotDone();
@@ -251,15 +251,6 @@ class SchemaRecordsTest {
                         .traceMessage(new TopicPartition("source", 0), 1_100)
                         .toString())
                 .contains("filter excludes");
-    }
-
-    /** Polls at the pace of an empty fetch. */
-    private static void await(BooleanSupplier condition) {
-        while (!condition.getAsBoolean()) {
-            client.reader("target", 0)
-                    .fetch(0, FetchOptions.DEFAULT.withWaitMax(Duration.ofMillis(50)))
-                    .join();
-        }
     }
 
     private static @Nullable Bytes first(String topic, String filter) {

@@ -9,11 +9,11 @@ import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicRestore;
-import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -31,7 +31,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.AdminClient;
 import org.apache.kafka.clients.admin.AlterConfigOp;
@@ -129,7 +128,7 @@ class TieredRestoreTest {
         assertThat(dump(urlOf(to, "read"), "--format=value")).isEqualTo("a\nb\nc\nd\n");
         Path own = Path.of(URI.create(urlOf(to, "read")));
         to.admin().deleteTopic("read");
-        await(from, "orders", () -> Files.notExists(own));
+        Await.until(own + " is deleted", () -> Files.notExists(own));
         assertThat(dump(urlOf(from, "orders"), "--format=value")).isEqualTo("a\nb\n");
     }
 
@@ -145,7 +144,7 @@ class TieredRestoreTest {
         to.admin().restoreTopic(new TopicRestore(store, "moved"));
         from.admin().deleteTopic("moved");
         from.admin().deleteTopic("unused");
-        await(from, "orders", () -> Files.notExists(collectedLast));
+        Await.until(collectedLast + " is deleted", () -> Files.notExists(collectedLast));
 
         assertThat(to.reader("moved", 0).fetch(0).join().records()).hasSize(1);
     }
@@ -234,21 +233,13 @@ class TieredRestoreTest {
 
     /** Waits until partition 0 has uploaded the records before an offset, and has deleted its own copy of them. */
     static void awaitOnlyRemote(MillraceClient client, String topic, long offset) {
-        await(client, topic, () -> client.admin()
+        Await.until("the local log of " + topic + " starts at " + offset, () -> client.admin()
                 .describeTopic(topic)
                 .partitions()
                 .get(0)
                 .remote()
                 .filter(remote -> remote.localStartOffset() >= offset)
                 .isPresent());
-    }
-
-    private static void await(MillraceClient client, String topic, BooleanSupplier condition) {
-        PartitionReader reader = client.reader(topic, 0);
-        while (!condition.getAsBoolean()) {
-            assertThat(Thread.currentThread().isInterrupted()).isFalse();
-            reader.fetch(reader.offsets().join().latest()).join(); // waits at the end of the log
-        }
     }
 
     private static List<String> consumeAndCommit(int count) {

@@ -2,6 +2,8 @@ package io.millrace.testing;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -43,9 +45,16 @@ public final class Await {
         return until(what, probe, condition, TIMEOUT);
     }
 
-    /** Repeats the assertions until they throw no {@link AssertionError}. */
+    /** Repeats the assertions until they throw nothing. Any exception counts as a failed assertion. */
     public static void untilAsserted(Attempt assertions) {
-        untilNotThrown("the assertions hold", AssertionError.class, assertions);
+        untilNotThrown("the assertions hold", Throwable.class, assertions);
+    }
+
+    /** Like {@link #untilAsserted}, but returns the result of the attempt that succeeds. */
+    public static <T> T untilReturned(Callable<T> attempt) {
+        List<T> result = new ArrayList<>();
+        untilAsserted(() -> result.add(attempt.call()));
+        return result.get(0);
     }
 
     /** Repeats the attempt for as long as it throws the given type. */
@@ -55,7 +64,7 @@ public final class Await {
                 attempt.run();
                 return Optional.empty();
             } catch (Exception | AssertionError e) {
-                if (!transientType.isInstance(e)) {
+                if (e instanceof InterruptedException || !transientType.isInstance(e)) {
                     throw e;
                 }
                 return Optional.of(e);
@@ -64,7 +73,9 @@ public final class Await {
         until(what, failure, Optional::isEmpty);
     }
 
-    static <T> T until(String what, Callable<T> probe, Predicate<? super T> condition, Duration timeout) {
+    /** Waits with a timeout that a public API documents. Tests use the methods without a timeout. */
+    @CanIgnoreReturnValue
+    public static <T> T until(String what, Callable<T> probe, Predicate<? super T> condition, Duration timeout) {
         long startNanos = System.nanoTime();
         while (true) {
             T value = call(what, probe);

@@ -34,6 +34,11 @@ class AwaitTest {
     }
 
     @Test
+    void attemptIsRepeatedAfterAnyException() {
+        assertThat(Await.untilReturned(() -> 6 / attempts.getAndIncrement())).isEqualTo(6);
+    }
+
+    @Test
     void onlyTheTransientTypeIsRetried() {
         Await.Attempt attempt = () -> {
             throw attempts.incrementAndGet() < 3 ? new IOException() : new IllegalStateException();

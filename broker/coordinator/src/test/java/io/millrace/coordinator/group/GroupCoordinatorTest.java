@@ -45,6 +45,7 @@ import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -427,11 +428,11 @@ class GroupCoordinatorTest {
         PartitionCommand.GetOffsets request = partition.expectMessageClass(PartitionCommand.GetOffsets.class);
         request.replyTo().tell(new PartitionReply.ReplicaFailed(request.requestId(), "too many open files"));
         partition.expectNoMessage(Duration.ZERO);
-        KIT.createTestProbe().awaitAssert(() -> {
+        Await.untilAsserted(() -> {
             advance(100);
-            PartitionCommand.GetOffsets retry = partition.expectMessageClass(PartitionCommand.GetOffsets.class);
+            PartitionCommand.GetOffsets retry =
+                    partition.expectMessageClass(PartitionCommand.GetOffsets.class, Duration.ofSeconds(1));
             retry.replyTo().tell(new PartitionReply.Offsets(retry.requestId(), 0, 0, Optional.empty()));
-            return null;
         });
         long query = send(GroupFixtures.fetchOffsets("standalone", "", 0), 0);
         assertThat(expectResponse(query, GroupReply.Offsets.class).getOffsetsList())

@@ -13,6 +13,7 @@ import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -137,9 +138,10 @@ class PeerSecurityTest {
         Endpoint peer = serveTls(foreign, 2);
         PeerClient client = assertMismatch(Optional.of(tls), peer, "does not trust its certificate");
         closeAll();
-        while (!client.securityMismatches().isEmpty()) { // The port stays open until its thread has left accept().
+        Await.until("the mismatch is gone", () -> { // The port stays open until its thread has left accept().
             assertThat(client.status(peer, REQUEST).join()).isEmpty();
-        }
+            return client.securityMismatches().isEmpty();
+        });
     }
 
     @Test

@@ -20,6 +20,7 @@ import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.Retention;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -100,7 +101,7 @@ class ReplicaManagerTest {
 
         apply(new MetadataCommand.DeleteTopic(1, "orders", TOPIC_ID));
 
-        replica.awaitAssert(Duration.ofMinutes(1), () -> assertThat(files).doesNotExist());
+        Await.untilAsserted(() -> assertThat(files).doesNotExist());
     }
 
     @Test

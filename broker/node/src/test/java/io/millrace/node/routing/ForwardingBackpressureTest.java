@@ -18,6 +18,7 @@ import io.millrace.raft.model.Payload;
 import io.millrace.raft.transport.PeerConnections;
 import io.millrace.raft.transport.PeerId;
 import io.millrace.raft.transport.PeerMessaging;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -94,7 +95,7 @@ class ForwardingBackpressureTest {
         PartitionGateway gateway =
                 new PartitionGateway(List.of(router), () -> 0, () -> 1 << 30, () -> 1_000, RequestListener.NONE);
         localPeers.addPeer(remotePeers.self());
-        leader.awaitAssert(TIMEOUT, () -> assertThat(localPeers.count()).isOne());
+        Await.untilAsserted(() -> assertThat(localPeers.count()).isOne());
         // Blocks this broker's event loop, so that nothing leaves its queue.
         CompletableFuture<Boolean> blocked = new CompletableFuture<>();
         localPeers.subscribe(routes -> {
@@ -116,7 +117,7 @@ class ForwardingBackpressureTest {
         leader.expectNoMessage(Duration.ofMillis(500));
         // A cancelled write is dropped only if it has not been sent.
         calls.get(fitting).cancel();
-        leader.awaitAssert(TIMEOUT, () -> assertThat(gateway.pendingRequests()).isEqualTo(fitting + 2));
+        Await.untilAsserted(() -> assertThat(gateway.pendingRequests()).isEqualTo(fitting + 2));
 
         resumed.complete(true);
         assertThat(leader.receiveSeveralMessages(fitting + 2, TIMEOUT))

@@ -18,6 +18,7 @@ import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -401,14 +402,14 @@ class RequestRouterTest {
 
         sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
         behind.replyTo().tell(new PartitionReply.NotLeader(behind.requestId(), OptionalInt.empty()));
-        first.awaitAssert(() -> assertThat(gateway.pendingBytes()).isEqualTo(2));
+        Await.untilAsserted(() -> assertThat(gateway.pendingBytes()).isEqualTo(2));
         lead(2, 2, second);
 
         assertThat(sizesSentTo(second, 1)).containsExactly(2);
     }
 
     private void awaitNothingPending() {
-        first.awaitAssert(() -> assertThat(gateway.pendingBytes()).isZero());
+        Await.untilAsserted(() -> assertThat(gateway.pendingBytes()).isZero());
     }
 
     @Test

@@ -9,6 +9,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.node.StartedActor;
 import io.millrace.node.config.DiskReserve;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
@@ -35,10 +36,7 @@ class DiskMonitorTest {
     }
 
     private void awaitSpace(DiskSpace expected) {
-        KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(report.state()).isEqualTo(new DiskReport.State(expected, free.get()));
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(report.state()).isEqualTo(new DiskReport.State(expected, free.get())));
     }
 
     @Test

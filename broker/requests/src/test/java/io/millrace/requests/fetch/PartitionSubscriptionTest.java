@@ -45,6 +45,7 @@ import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.request.RequestTimeouts;
+import io.millrace.testing.Await;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -204,10 +205,7 @@ class PartitionSubscriptionTest {
         assertThat(memory.bytes()).isPositive();
         slow.cancel();
         fast.cancel();
-        KIT.<Void>createTestProbe().awaitAssert(() -> {
-            assertThat(memory.bytes()).isZero();
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(memory.bytes()).isZero());
     }
 
     @Test

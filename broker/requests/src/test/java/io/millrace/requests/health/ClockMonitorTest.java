@@ -7,11 +7,11 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -37,13 +37,13 @@ class ClockMonitorTest {
      * asynchronously.
      */
     private void awaitDifferences(Map<Integer, Duration> expected) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (!clocks.differences().equals(expected)) {
-            assertThat(System.nanoTime())
-                    .as("differences: %s", clocks.differences())
-                    .isLessThan(deadline);
-            time.timePasses(ClockMonitor.POLL_INTERVAL);
-        }
+        Await.untilAsserted(() -> {
+            Map<Integer, Duration> reported = clocks.differences();
+            if (!reported.equals(expected)) {
+                time.timePasses(ClockMonitor.POLL_INTERVAL);
+            }
+            assertThat(reported).isEqualTo(expected);
+        });
     }
 
     @Test

@@ -12,9 +12,9 @@ import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.PartitionReplicas;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Topic;
+import io.millrace.testing.Await;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -77,12 +77,9 @@ class AlterTopicTest extends SingleBrokerTestBase {
         admin.alterTopic(
                 of(topic).putSettings("deduplication.window.ms", "3600000").build());
 
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        boolean deduplicated = false;
-        while (!deduplicated && System.nanoTime() < deadline) { // the change reaches the replica asynchronously
-            deduplicated = messages.produce(records(topic, 0, value("again"))).getDuplicatesCount() == 1;
-        }
-        assertThat(deduplicated).isTrue();
+        Await.until(
+                "the change has reached the replica",
+                () -> messages.produce(records(topic, 0, value("again"))).getDuplicatesCount() == 1);
         assertThat(messages.fetch(fetch(topic, 0, 0).build())
                         .getRecords(0)
                         .getValue()

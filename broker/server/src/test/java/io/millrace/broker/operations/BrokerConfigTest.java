@@ -8,8 +8,8 @@ import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.testing.Await;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Tests for dynamic broker settings. */
@@ -78,13 +78,8 @@ class BrokerConfigTest extends SingleBrokerTestBase {
         awaitCapacity(100);
     }
 
-    private static void awaitCapacity(int percent) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        String page;
-        do {
-            page = broker.http("/api/v1/brokers").body();
-            assertThat(System.nanoTime()).as(page).isLessThan(deadline);
-        } while (!page.contains("\"capacityPercent\" : " + percent));
+    private static void awaitCapacity(int percent) {
+        Await.untilAsserted(() -> assertThat(broker.http("/api/v1/brokers").body()).contains("\"capacityPercent\" : " + percent));
     }
 
     @Test

@@ -22,6 +22,7 @@ import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.SubscribePartition;
 import io.millrace.protocol.v1.SubscribeRequest;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -72,11 +73,10 @@ class CompactedTopicTest {
         write("c=1");
         write("c=2");
         write("x");
-        while (!offsets(messages.fetch(fetch(TOPIC, 0, 0).build()).getRecordsList())
-                .equals(SURVIVORS)) {
-            var unusedPause =
-                    messages.fetch(fetch(TOPIC, 0, END).setMaxWaitMillis(50).build());
-        }
+        Await.until(
+                "the log is compacted",
+                () -> offsets(messages.fetch(fetch(TOPIC, 0, 0).build()).getRecordsList()),
+                SURVIVORS::equals);
     }
 
     @AfterAll

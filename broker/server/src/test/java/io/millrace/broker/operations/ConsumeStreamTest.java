@@ -21,6 +21,7 @@ import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.SubscribePartition;
+import io.millrace.testing.Await;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
@@ -122,10 +123,8 @@ class ConsumeStreamTest extends SingleBrokerTestBase {
                 .toList();
     }
 
-    private static void awaitMetric(String line) throws Exception {
-        while (broker.http("/metrics").body().lines().noneMatch(found -> found.matches(line))) {
-            Thread.onSpinWait();
-        }
+    private static void awaitMetric(String line) {
+        Await.until("the metrics have " + line, () -> broker.http("/metrics").body().lines().anyMatch(found -> found.matches(line)));
     }
 
     @Test

@@ -17,9 +17,9 @@ import io.millrace.protocol.v1.MessageServiceGrpc.MessageServiceBlockingStub;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -91,10 +91,7 @@ class RetentionInBrokerTest {
     }
 
     private static void awaitEarliest(MessageServiceBlockingStub messages, String topic, long expected) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (offsets(messages, topic).getEarliest() < expected && System.nanoTime() < deadline) {
-            Thread.onSpinWait();
-        }
+        Await.until("the log starts at " + expected, () -> offsets(messages, topic).getEarliest() >= expected);
         assertThat(offsets(messages, topic).getEarliest()).isEqualTo(expected);
     }
 }

@@ -20,6 +20,7 @@ import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.RouteRequest;
 import io.millrace.protocol.v1.RouteServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.testing.Await;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -47,12 +48,8 @@ class RouteApiTest extends SingleBrokerTestBase {
                 .build());
     }
 
-    private Route await(Predicate<Route> condition) {
-        Route current = routes.describeRoute(route);
-        while (!condition.test(current)) {
-            current = routes.describeRoute(route);
-        }
-        return current;
+    private Route awaitRoute(Predicate<Route> condition) {
+        return Await.until("the route has the expected state", () -> routes.describeRoute(route), condition);
     }
 
     private static List<Record> read(String topic) {
@@ -79,7 +76,7 @@ class RouteApiTest extends SingleBrokerTestBase {
         messages.produce(batches(source, batch("not JSON"), batch(Compression.GZIP, sent.toArray(String[]::new))));
         routeTo(target, "json.n >= 100", true);
 
-        assertThat(await(it -> it.getRoutedRecords() >= 1_400).getFilterFailures())
+        assertThat(awaitRoute(it -> it.getRoutedRecords() >= 1_400).getFilterFailures())
                 .isEqualTo(1);
         assertThat(values(target)).isEqualTo(sent.subList(100, 1_500));
     }
@@ -99,7 +96,7 @@ class RouteApiTest extends SingleBrokerTestBase {
                 builder.setValue(utf8("x".repeat(3_000))).build(),
                 good));
 
-        Route done = await(it -> it.getRoutedRecords() > 0);
+        Route done = awaitRoute(it -> it.getRoutedRecords() > 0);
         assertThat(done.getRejectedRecords()).isEqualTo(2);
         assertThat(done.getError()).contains("offset 1", "2000");
         assertThat(read(target)).containsExactly(good);
@@ -111,7 +108,7 @@ class RouteApiTest extends SingleBrokerTestBase {
         routeTo(target, "", false);
         messages.produce(records(source, 0, value("a"), value("a"), value("b")));
 
-        await(it -> it.getRoutedRecords() > 0);
+        awaitRoute(it -> it.getRoutedRecords() > 0);
         assertThat(values(target)).containsExactly("a", "b");
     }
 
@@ -132,7 +129,7 @@ class RouteApiTest extends SingleBrokerTestBase {
         transactions.abortTransaction(
                 EndTransactionRequest.newBuilder().setTransaction(open).build());
 
-        await(it -> it.getPartitions(0).getOffset() == 3);
+        awaitRoute(it -> it.getPartitions(0).getOffset() == 3);
         assertThat(values(target)).containsExactly("plain");
     }
 
@@ -143,7 +140,7 @@ class RouteApiTest extends SingleBrokerTestBase {
         routeTo(target, "", false);
         routes.pauseRoute(route);
         messages.produce(records(source, 0, value("a"), value("b"), value("c")));
-        await(it -> it.getLag() == 3);
+        awaitRoute(it -> it.getLag() == 3);
         admin.deleteRecords(DeleteRecordsRequest.newBuilder()
                 .setTopic(source)
                 .setPartition(0)
@@ -151,7 +148,7 @@ class RouteApiTest extends SingleBrokerTestBase {
                 .build());
         routes.resumeRoute(route);
 
-        assertThat(await(it -> it.getLag() == 0).getExpiredRecords()).isEqualTo(2);
+        assertThat(awaitRoute(it -> it.getLag() == 0).getExpiredRecords()).isEqualTo(2);
         assertThat(values(target)).containsExactly("c");
     }
 
@@ -160,20 +157,20 @@ class RouteApiTest extends SingleBrokerTestBase {
         String target = newTopic(1);
         messages.produce(records(source, 0, value("a")));
         routeTo(target, "", true);
-        await(it -> it.getRoutedRecords() == 1);
+        awaitRoute(it -> it.getRoutedRecords() == 1);
         routes.deleteRoute(route);
         routeTo(target, "", false);
         admin.alterTopic(
                 AlterTopicRequest.newBuilder().setName(source).setPartitions(2).build());
         messages.produce(records(source, 0, value("b")));
         messages.produce(records(source, 1, value("c")));
-        await(it -> it.getRoutedRecords() == 2);
+        awaitRoute(it -> it.getRoutedRecords() == 2);
 
         assertThat(values(target)).containsExactlyInAnyOrder("a", "b", "c");
         assertThat(broker.http("/metrics").body())
                 .containsPattern("millrace_route_records_total.outcome=.routed.. [1-9]");
         admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(target).build());
-        assertThat(await(it -> it.getState() == Route.State.FAILED).getError()).contains("target topic was deleted");
+        assertThat(awaitRoute(it -> it.getState() == Route.State.FAILED).getError()).contains("target topic was deleted");
     }
 
     @Test

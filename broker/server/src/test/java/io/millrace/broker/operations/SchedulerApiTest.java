@@ -27,6 +27,7 @@ import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.ScheduleMessagesRequest;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -76,9 +77,7 @@ class SchedulerApiTest {
                 .build();
         long end = messages.listOffsets(offsets).getLatest();
         // The end may already include the copy, which is not truncated.
-        while (messages.listOffsets(offsets).getEarliest() < end - 1) {
-            Thread.onSpinWait();
-        }
+        Await.until("the log is truncated", () -> messages.listOffsets(offsets).getEarliest() >= end - 1);
 
         var describe = DescribeScheduledMessageRequest.newBuilder()
                 .setId(id)

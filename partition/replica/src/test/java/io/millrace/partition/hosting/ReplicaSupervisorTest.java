@@ -9,6 +9,7 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.RaftFixtures;
+import io.millrace.testing.Await;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -75,10 +76,9 @@ class ReplicaSupervisorTest {
         }
         responses.receiveSeveralMessages(20).forEach(received::add);
         replica.tell(Restart.INSTANCE);
-        responses.awaitAssert(() -> {
+        Await.untilAsserted(() -> {
             replica.tell(Ask.INSTANCE);
             assertThat(responses.receiveMessage()).isEqualTo(instances.get()).isGreaterThan(1);
-            return null;
         });
         assertThat(received).contains(1).isSorted();
     }

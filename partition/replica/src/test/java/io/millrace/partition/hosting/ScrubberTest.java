@@ -17,6 +17,7 @@ import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -81,12 +82,7 @@ class ScrubberTest {
         flip(open("second", ENTRIES), 1, 30_000);
         scrub(1L << 30, Duration.ofMillis(1));
         reports.receiveMessage(RaftFixtures.TIMEOUT);
-        reports.awaitAssert(
-                RaftFixtures.TIMEOUT,
-                () -> { // at the latest between two passes
-                    assertThat(intact.openFiles()).isEqualTo(1);
-                    return null;
-                });
+        Await.untilAsserted(() -> assertThat(intact.openFiles()).isEqualTo(1)); // at the latest between two passes
     }
 
     /** Otherwise a brief shortage of file descriptors would quarantine and rebuild every log of a broker. */
@@ -96,8 +92,7 @@ class ScrubberTest {
         all.get(0).closeReadFiles();
         storage.tooManyOpenFiles(true);
         scrub(1L << 30, Duration.ofMillis(1));
-        reports.awaitAssert(
-                RaftFixtures.TIMEOUT, () -> assertThat(storage.failedOpens()).isGreaterThan(3));
+        Await.untilAsserted(() -> assertThat(storage.failedOpens()).isGreaterThan(3));
         flip(storage, 1, 30_000);
         storage.tooManyOpenFiles(false);
         assertThat(reports.receiveMessage(RaftFixtures.TIMEOUT)).contains("checksum");

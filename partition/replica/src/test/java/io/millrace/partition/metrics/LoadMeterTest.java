@@ -15,6 +15,7 @@ import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -47,13 +48,6 @@ class LoadMeterTest {
         return ledPartitions;
     }
 
-    private static void await(Runnable condition) {
-        kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            condition.run();
-            return null;
-        });
-    }
-
     @Test
     void countsLeaderTrafficAndLaggingMembers(@TempDir Path directory) {
         try (ReplicaGroup group = new ReplicaGroup(
@@ -82,15 +76,15 @@ class LoadMeterTest {
 
             int follower = leader.replica().brokerId() % 3 + 1;
             group.stop(follower);
-            await(() -> assertThat(meter.laggingMembers()).isEqualTo(1));
+            Await.untilAsserted(() -> assertThat(meter.laggingMembers()).isEqualTo(1));
             group.start(follower);
-            await(() -> assertThat(meter.laggingMembers()).isZero());
+            Await.untilAsserted(() -> assertThat(meter.laggingMembers()).isZero());
 
             TestProbe<PartitionReply> replies = kit.createTestProbe();
             group.replica(leader.replica().brokerId())
                     .tell(new PartitionCommand.TransferLeadership(1, OptionalInt.of(follower), replies.getRef()));
             replies.expectMessage(RaftFixtures.TIMEOUT, new PartitionReply.LeadershipTransferred(1, follower));
-            await(() -> assertThat(ledPartitions(group)).containsOnlyKeys(group.id(follower)));
+            Await.untilAsserted(() -> assertThat(ledPartitions(group)).containsOnlyKeys(group.id(follower)));
         }
     }
 }

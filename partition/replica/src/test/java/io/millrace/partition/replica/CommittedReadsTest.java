@@ -27,8 +27,8 @@ import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.runtime.RaftCommand;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -198,7 +198,7 @@ class CommittedReadsTest {
 
             assertThat(deleteRecords(group, 3)).isEqualTo(new PartitionReply.OffsetOutOfRange(1, 0, 2));
             group.changeAndOpen(new Retention(1_000, Retention.UNLIMITED));
-            await(() -> {
+            Await.untilAsserted(() -> {
                 group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
                 group.replica(1).tell(new PartitionControl.ApplyRetention(1_000_000));
                 assertThat(group.status(1).logStartOffset()).isPositive();
@@ -235,7 +235,7 @@ class CommittedReadsTest {
             plain(group, "p=1");
             awaitHighWatermark(group, follower, 2);
             spaceOfFollowers = DiskSpace.EXHAUSTED;
-            await(() -> {
+            Await.untilAsserted(() -> {
                 group.raft(follower).tell(RaftCommand.RollSegment.INSTANCE);
                 group.replica(follower).tell(new PartitionControl.ApplyRetention(1_000_000));
                 assertThat(group.status(follower).logStartOffset()).isEqualTo(2);
@@ -274,7 +274,7 @@ class CommittedReadsTest {
                     .extracting(RecordBatch::lastOffset)
                     .containsExactly(3L, 6L, 10L);
             // A round that started before the roll gives the same records, but does not include the marker.
-            await(() -> {
+            Await.untilAsserted(() -> {
                 group.replica(1).tell(check);
                 onlyTheLastEmptyBatchRemains.run();
             });
@@ -300,7 +300,7 @@ class CommittedReadsTest {
             write(group, B, "b=open");
             end(group, A, false);
             spaceOfLeader = DiskSpace.LOW; // The leader does not wait for the stopped replica.
-            await(() -> {
+            Await.untilAsserted(() -> {
                 group.replica(leader).tell(check);
                 assertThat(group.raftStatus(leader).logStart().index()).isEqualTo(snapshotIndex);
             });
@@ -379,7 +379,7 @@ class CommittedReadsTest {
         String name = String.format("%020d", group.status(leader).lastIndex() + 1);
         Path files =
                 directory.resolve("broker-" + leader).resolve(group.id(leader).group());
-        await(() -> {
+        Await.untilAsserted(() -> {
             group.raft(leader).tell(RaftCommand.RollSegment.INSTANCE);
             assertThat(files.toFile().list()).anyMatch(file -> file.startsWith(name) && file.endsWith(".log"));
         });
@@ -426,20 +426,13 @@ class CommittedReadsTest {
 
     /** Compacts until the replica stores exactly these records. */
     private void compact(ReplicaGroup group, int broker, String... expected) {
-        await(() -> {
+        Await.untilAsserted(() -> {
             group.replica(broker).tell(check);
             assertThat(read(group, broker, 0, UNCOMMITTED)).containsExactly(expected);
         });
     }
 
     private void awaitHighWatermark(ReplicaGroup group, int broker, long offset) {
-        await(() -> assertThat(group.status(broker).highWatermark()).isEqualTo(offset));
-    }
-
-    private void await(Runnable assertion) {
-        replies.awaitAssert(RaftFixtures.TIMEOUT, Duration.ofMillis(10), () -> {
-            assertion.run();
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(group.status(broker).highWatermark()).isEqualTo(offset));
     }
 }

@@ -32,6 +32,7 @@ import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.TransferOutcome;
 import io.millrace.raft.snapshot.CompactedLogId;
 import io.millrace.raft.snapshot.SnapshotId;
+import io.millrace.testing.Await;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -89,7 +90,7 @@ class CompactedReplicationTest {
             Payload original = build(builder("k0", "overwritten").producer(PRODUCER, (short) 0, 0));
             assertThat(produce(group, leader, original).baseOffset()).isEqualTo(1);
             overwriteAllKeys(group, leader, "old");
-            await(() -> {
+            Await.untilAsserted(() -> {
                 group.replica(lagging).tell(check);
                 assertThat(group.raftStatus(lagging).logStart().index()).isPositive();
             });
@@ -102,7 +103,7 @@ class CompactedReplicationTest {
             overwriteAllKeys(group, leader, "new");
 
             disk(leaderId).space(DiskSpace.LOW); // The leader does not wait for the stopped replica.
-            await(() -> {
+            Await.untilAsserted(() -> {
                 group.replica(leaderId).tell(check);
                 assertThat(readAll(group, leader)).noneMatch(record -> record.startsWith("deleted"));
                 assertThat(group.raftStatus(leaderId).logStart().index()).isGreaterThan(lastIndexOfLagging);
@@ -114,7 +115,7 @@ class CompactedReplicationTest {
             assertStoresNoChunk(group, first, lagging);
             disk(lagging).space(DiskSpace.NORMAL);
             long end = group.status(leaderId).highWatermark();
-            await(() -> {
+            Await.untilAsserted(() -> {
                 assertThat(group.status(lagging).highWatermark()).isEqualTo(end);
                 assertThat(group.raftStatus(lagging).hardState().recovering()).isFalse();
                 assertThat(group.raftStatus(leaderId).membership().isVoter(new NodeId(lagging)))
@@ -153,7 +154,7 @@ class CompactedReplicationTest {
                 id,
                 0,
                 Payload.wrap(new byte[10]));
-        await(() -> {
+        Await.untilAsserted(() -> {
             group.replica(follower).tell(new PeerMessage(chunk));
             assertThat(disk(follower).storage.list()).anyMatch(name -> name.endsWith(".compacted.tmp"));
         });
@@ -211,12 +212,5 @@ class CompactedReplicationTest {
 
     private static Payload build(RecordBatchBuilder builder) {
         return Payload.wrap(builder.build().toByteArray());
-    }
-
-    private static void await(Runnable assertions) {
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertions.run();
-            return null;
-        });
     }
 }

@@ -21,6 +21,7 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -110,11 +111,11 @@ class DeleteRecordsTest {
                 group.produce(leader, "a", "b", "c");
             }
             assertThat(startAfter(delete(leader, 50))).isEqualTo(50);
-            await(() -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(3 * SMALL_SEGMENT));
+            Await.untilAsserted(() -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(3 * SMALL_SEGMENT));
 
             for (int start = 0; start < 2; start++) { // from the snapshot, then from its own files
                 group.start(lagging);
-                await(() -> {
+                Await.untilAsserted(() -> {
                     assertThat(fetch(group.replica(lagging), 49, ANY_REPLICA))
                             .isInstanceOf(PartitionReply.NotLeader.class);
                     assertThat(fetch(group.replica(lagging), 50, ANY_REPLICA))
@@ -124,7 +125,7 @@ class DeleteRecordsTest {
                 group.stop(lagging);
             }
             group.start(lagging);
-            await(() -> assertThat(ask(
+            Await.untilAsserted(() -> assertThat(ask(
                             replyTo -> new PartitionCommand.TransferLeadership(0, OptionalInt.of(lagging), replyTo),
                             leader))
                     .isNotInstanceOf(PartitionReply.TransferFailed.class));
@@ -150,7 +151,7 @@ class DeleteRecordsTest {
             TestProbe<PartitionReply> pending = KIT.createTestProbe();
             leader.tell(new PartitionCommand.DeleteRecords(0, 3, pending.getRef()));
             assertThat(group.status(leaderId).logStartOffset()).isEqualTo(1);
-            await(() -> assertThat(group.status(follower).state()).isEqualTo("RUNNING"));
+            Await.untilAsserted(() -> assertThat(group.status(follower).state()).isEqualTo("RUNNING"));
             assertThat(fetch(group.replica(follower), 0, ANY_REPLICA)).isInstanceOf(PartitionReply.NotLeader.class);
             assertThat(pending.receiveMessage(RaftFixtures.TIMEOUT))
                     .isInstanceOfAny(PartitionReply.OutcomeUnknown.class, PartitionReply.NotLeader.class);
@@ -163,7 +164,7 @@ class DeleteRecordsTest {
             ActorRef<PartitionCommand> leader = group.awaitLeader(0).leaderRef().orElseThrow();
             group.produce(leader, "x".repeat(10_000));
             delete(leader, -1);
-            await(() -> {
+            Await.untilAsserted(() -> {
                 group.replica(1).tell(new PartitionControl.ApplyRetention(1));
                 assertThat(group.status(1).sizeBytes()).isLessThan(1_000);
             });
@@ -188,7 +189,7 @@ class DeleteRecordsTest {
             group.produce(leader, "x");
             assertThat(segmentFiles()).isEqualTo(segments);
             group.replica(1).tell(new PartitionControl.ApplyRetention(2_060_000));
-            await(() -> assertThat(segmentFiles()).isEqualTo(segments + 1));
+            Await.untilAsserted(() -> assertThat(segmentFiles()).isEqualTo(segments + 1));
         }
     }
 
@@ -245,12 +246,5 @@ class DeleteRecordsTest {
                     .isTrue();
         }
         return Payload.wrap(builder.build().toByteArray());
-    }
-
-    private static void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertion.run();
-            return null;
-        });
     }
 }

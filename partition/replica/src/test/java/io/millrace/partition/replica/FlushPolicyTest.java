@@ -18,6 +18,7 @@ import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.LogWriterTest;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.TransferOutcome;
+import io.millrace.testing.Await;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -84,15 +85,8 @@ class FlushPolicyTest {
         return leader.leaderRef().orElseThrow();
     }
 
-    private static void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertion.run();
-            return null;
-        });
-    }
-
     private static void awaitCaughtUp(ReplicaGroup group, int broker, int leader) {
-        await(() -> {
+        Await.untilAsserted(() -> {
             assertThat(group.status(broker).state()).isEqualTo("RUNNING");
             assertThat(group.status(broker).durableIndex())
                     .isEqualTo(group.status(leader).lastIndex());
@@ -114,7 +108,7 @@ class FlushPolicyTest {
     }
 
     private void awaitProducerSnapshot(int broker) {
-        await(() -> assertThat(disk(broker).storage.list()).anyMatch(name -> name.startsWith("producers-")));
+        Await.untilAsserted(() -> assertThat(disk(broker).storage.list()).anyMatch(name -> name.startsWith("producers-")));
     }
 
     private static void assertWritten(PartitionReply reply) {
@@ -213,14 +207,14 @@ class FlushPolicyTest {
         int other = 6 - leader - survivor;
         assertWritten(group.produce(ref(first), "lost"));
         awaitCaughtUp(group, survivor, leader);
-        await(() -> assertThat(group.status(survivor).highWatermark()).isOne());
+        Await.untilAsserted(() -> assertThat(group.status(survivor).highWatermark()).isOne());
         group.isolate(survivor);
         losePower(group, leader, other);
         start(group, leader, other);
         LeaderObserved second = group.awaitLeader(first.term());
         assertWritten(group.produce(ref(second), "a"));
         group.reconnect(survivor);
-        await(() -> {
+        Await.untilAsserted(() -> {
             assertThat(group.status(survivor).state()).isEqualTo("FAILED");
             assertThat(group.status(survivor).problem()).contains("committed entry");
         });
@@ -248,12 +242,12 @@ class FlushPolicyTest {
         assertWritten(group.produce(ref(second), "a"));
         group.isolate(survivor);
         group.start(survivor);
-        await(() -> assertThat(group.status(survivor).state()).isEqualTo("RUNNING"));
+        Await.untilAsserted(() -> assertThat(group.status(survivor).state()).isEqualTo("RUNNING"));
 
         disk(survivor).hangReads();
         try {
             group.reconnect(survivor);
-            await(() -> assertThat(group.status(survivor).state()).isEqualTo("RECOVERING"));
+            Await.untilAsserted(() -> assertThat(group.status(survivor).state()).isEqualTo("RECOVERING"));
         } finally {
             disk(survivor).resume();
         }

@@ -13,6 +13,7 @@ import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.AfterAll;
@@ -58,11 +59,10 @@ class LeadershipTransferTest {
         assertThat(group.produce(leader.leaderRef().orElseThrow(), "before"))
                 .isInstanceOf(PartitionReply.Produced.class);
         // The write is committed, but the third replica may have only just started.
-        kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
+        Await.untilAsserted(() -> {
             RaftStatus status = group.raftStatus(leaderId);
             assertThat(status.peers().values())
                     .allMatch(peer -> peer.matchIndex() == status.lastPosition().index());
-            return status;
         });
     }
 

@@ -11,6 +11,7 @@ import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.runtime.PersistedHardState;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -119,7 +120,7 @@ class LostJournalTest {
             journal.clearAll();
             group.addedReplicas = 1;
             group.start(1);
-            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(
+            Await.untilAsserted(() -> assertThat(
                             journal.persistedInStorage("raft|" + group.id(1).entityId()))
                     .isNotEmpty()
                     .allSatisfy(state -> assertThat(((PersistedHardState) state).recovering())

@@ -3,7 +3,6 @@ package io.millrace.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -12,6 +11,7 @@ import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -68,10 +68,6 @@ class MinInSyncTest {
 
     private static void awaitResponse(
             ReplicaGroup group, ActorRef<PartitionCommand> leader, Class<? extends PartitionReply> kind) {
-        TestProbe<Void> probe = KIT.createTestProbe();
-        probe.awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertThat(group.produce(leader, "meanwhile")).isInstanceOf(kind);
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(group.produce(leader, "meanwhile")).isInstanceOf(kind));
     }
 }

@@ -24,6 +24,7 @@ import io.millrace.raft.message.Message;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.JournalOutOfSpace;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -189,10 +190,9 @@ class PartitionActorTest {
             LeaderObserved leader = group.awaitLeader(0);
             int follower = leader.replica().brokerId() % 3 + 1;
             // The leader may have been elected before this follower learned of it.
-            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
+            Await.untilAsserted(() -> {
                 NotLeader response = (NotLeader) group.produce(group.replica(follower), "a");
                 assertThat(response.leader()).hasValue(leader.replica().brokerId());
-                return null;
             });
         }
     }
@@ -380,10 +380,7 @@ class PartitionActorTest {
             group.replica(broker)
                     .tell(new ReplicaMessage.PeerMessage(new Message.AppendRejected(
                             new NodeId(broker % 3 + 1), new NodeId(broker), leader.term() + 5, 0, LogPosition.ZERO)));
-            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-                assertHasFailed(group, broker, "");
-                return null;
-            });
+            Await.untilAsserted(() -> assertHasFailed(group, broker, ""));
             assertThat(group.readAll(ref(group.awaitLeader(leader.term())))).isEmpty();
         }
     }

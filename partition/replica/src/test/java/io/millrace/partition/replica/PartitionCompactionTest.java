@@ -30,6 +30,7 @@ import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.runtime.RaftCommand;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,11 +92,10 @@ class PartitionCompactionTest {
 
     /** Repeats the periodic checks on a replica until the assertion holds. */
     private void checkUntil(ReplicaGroup group, int broker, Runnable assertion) {
-        replies.awaitAssert(RaftFixtures.TIMEOUT, () -> {
+        Await.untilAsserted(() -> {
             group.replica(broker).tell(new PartitionControl.ApplyRetention(now.get()));
             group.replica(broker).tell(new CompactionCheck(scheduler, now.get()));
             assertion.run();
-            return null;
         });
     }
 
@@ -172,7 +172,7 @@ class PartitionCompactionTest {
             compact(group, leaderId, "2:b=2", "3:c=1");
 
             group.start(lagging);
-            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(read(group, lagging, 0))
+            Await.untilAsserted(() -> assertThat(read(group, lagging, 0))
                     .containsExactly("2:b=2", "3:c=1"));
         }
     }
@@ -267,11 +267,11 @@ class PartitionCompactionTest {
         try (ReplicaGroup group = group(1)) {
             write(group, group.awaitLeader(0), "a=1 a=2");
             group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
-            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> {
+            Await.untilAsserted(() -> {
                 KIT.system()
                         .eventStream()
                         .tell(new EventStream.Publish<>(new FrequentCheck(new CompactionCheck(scheduler, now.get()))));
-                return assertThat(read(group, 1, 0)).containsExactly("1:a=2");
+                assertThat(read(group, 1, 0)).containsExactly("1:a=2");
             });
         }
     }
@@ -301,7 +301,7 @@ class PartitionCompactionTest {
             group.raft(follower).tell(RaftCommand.RollSegment.INSTANCE);
             group.raftStatus(follower);
             write(group, leader, "b=1");
-            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(read(group, follower, 0))
+            Await.untilAsserted(() -> assertThat(read(group, follower, 0))
                     .hasSize(3));
             group.replica(follower).tell(new CompactionCheck(scheduler, now.get()));
             awaitQueuedRounds(group, follower);
@@ -342,7 +342,7 @@ class PartitionCompactionTest {
             Files.write(file, bytes);
             group.replica(follower).tell(new PartitionCommand.Fetch(1, 0, 1, 1, 0, ANY_REPLICA, 0, replies.getRef()));
             replies.expectMessageClass(PartitionReply.ReplicaFailed.class, RaftFixtures.TIMEOUT);
-            replies.awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(read(group, follower, 0))
+            Await.untilAsserted(() -> assertThat(read(group, follower, 0))
                     .containsExactly("1:a=2"));
         }
     }

@@ -22,6 +22,7 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -86,13 +87,6 @@ class PartitionRetentionTest {
         return leader;
     }
 
-    private static void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertion.run();
-            return null;
-        });
-    }
-
     private static void applyRetention(ReplicaGroup group, int broker, long nowMillis) {
         group.replica(broker).tell(new PartitionControl.ApplyRetention(nowMillis));
     }
@@ -102,7 +96,7 @@ class PartitionRetentionTest {
         try (ReplicaGroup group = group(new Retention(RETENTION_MILLIS, Retention.UNLIMITED))) {
             LeaderObserved leader = leaderWithRecords(group);
             int leaderId = leader.replica().brokerId();
-            await(() -> {
+            Await.untilAsserted(() -> {
                 applyRetention(group, leaderId, TIMESTAMP + RETENTION_MILLIS + 1);
                 for (int broker : BROKERS) {
                     PartitionStatus status = group.status(broker);
@@ -134,13 +128,13 @@ class PartitionRetentionTest {
             int leaderId = leaderWithRecords(group).replica().brokerId();
             List<Integer> followers =
                     BROKERS.stream().filter(broker -> broker != leaderId).toList();
-            await(() -> followers.forEach(
+            Await.untilAsserted(() -> followers.forEach(
                     broker -> assertThat(group.status(broker).highWatermark()).isEqualTo(RECORDS)));
             full.addAll(followers);
             int restarted = followers.get(0);
             group.stop(restarted);
             group.start(restarted);
-            await(() -> followers.forEach(broker -> {
+            Await.untilAsserted(() -> followers.forEach(broker -> {
                 applyRetention(group, broker, TIMESTAMP + RETENTION_MILLIS + 1);
                 assertThat(group.status(broker).logStartOffset()).isPositive();
             }));
@@ -172,7 +166,7 @@ class PartitionRetentionTest {
                 log.sync();
             }
             group.start(broker);
-            await(() -> {
+            Await.untilAsserted(() -> {
                 assertThat(group.status(broker).logStartOffset()).isEqualTo(RECORDS / 2);
                 assertThat(group.status(broker).sizeBytes()).isLessThan(sizeBefore - SEGMENT_BYTES);
             });
@@ -203,7 +197,7 @@ class PartitionRetentionTest {
             ActorRef<PartitionCommand> ref = leader.leaderRef().orElseThrow();
             ref.tell(new PartitionCommand.DeleteRecordsBefore(leader.term() - 1, RECORDS));
             assertThat(group.status(leaderId).logStartOffset()).isEqualTo(0);
-            await(() -> {
+            Await.untilAsserted(() -> {
                 ref.tell(new PartitionCommand.DeleteRecordsBefore(leader.term(), RECORDS / 2));
                 for (int broker : BROKERS) {
                     assertThat(group.status(broker).logStartOffset()).isEqualTo(RECORDS / 2);
@@ -218,7 +212,7 @@ class PartitionRetentionTest {
             LeaderObserved leader = leaderWithRecords(group);
             int leaderId = leader.replica().brokerId();
             assertThat(group.status(leaderId).sizeBytes()).isGreaterThan(5 * SEGMENT_BYTES);
-            await(() -> {
+            Await.untilAsserted(() -> {
                 applyRetention(group, leaderId, TIMESTAMP);
                 for (int broker : BROKERS) {
                     assertThat(group.status(broker).sizeBytes()).isBetween(3L * SEGMENT_BYTES, 5L * SEGMENT_BYTES);

@@ -3,7 +3,6 @@ package io.millrace.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import io.millrace.partition.producer.DedupBounds;
@@ -19,6 +18,7 @@ import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.TestDisk;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.runtime.LogWriterTest;
+import io.millrace.testing.Await;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -133,11 +133,9 @@ class ReconfigureTest {
     }
 
     private void awaitLogStartAbove(long before) {
-        TestProbe<Void> probe = KIT.createTestProbe();
-        probe.awaitAssert(RaftFixtures.TIMEOUT, () -> {
+        Await.untilAsserted(() -> {
             triggerRetention();
             assertThat(group.status(1).logStartOffset()).isGreaterThan(before);
-            return null;
         });
     }
 

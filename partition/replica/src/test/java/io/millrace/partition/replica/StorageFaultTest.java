@@ -16,6 +16,7 @@ import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.TestDisk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.RaftSettings;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -59,7 +60,7 @@ class StorageFaultTest {
 
     @BeforeEach
     void awaitFollowers() {
-        await(() -> assertThat(List.of(1, 2, 3))
+        Await.untilAsserted(() -> assertThat(List.of(1, 2, 3))
                 .extracting(broker -> group.status(broker).leader())
                 .containsOnly(leader));
     }
@@ -82,22 +83,15 @@ class StorageFaultTest {
         return leader.leaderRef().orElseThrow();
     }
 
-    private void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertion.run();
-            return null;
-        });
-    }
-
     private void awaitFailed(int broker, String problem) {
-        await(() -> {
+        Await.untilAsserted(() -> {
             assertThat(group.status(broker).state()).isEqualTo("FAILED");
             assertThat(group.status(broker).problem()).contains(problem);
         });
     }
 
     private void awaitCaughtUp(int broker) {
-        await(() -> {
+        Await.untilAsserted(() -> {
             assertThat(group.status(broker).state()).isEqualTo("RUNNING");
             assertThat(group.status(broker).durableIndex())
                     .isEqualTo(group.status(leader).lastIndex());
@@ -186,7 +180,7 @@ class StorageFaultTest {
         assertThat(second.replica().brokerId()).isNotEqualTo(leader);
         assertThat(group.produce(ref(second), "c")).isInstanceOf(Produced.class);
         disk(leader).storage.limitTo(Long.MAX_VALUE);
-        await(() -> {
+        Await.untilAsserted(() -> {
             assertThat(group.status(leader).state()).isEqualTo("RUNNING");
             assertThat(group.status(leader).durableIndex())
                     .isEqualTo(group.status(second.replica().brokerId()).lastIndex());
@@ -220,7 +214,7 @@ class StorageFaultTest {
         assertThat(disk(follower).storage.writes())
                 .as("at most the flush marker for earlier entries")
                 .isBetween(writes, writes + 1);
-        await(() -> assertThat(group.status(leader).peers())
+        Await.untilAsserted(() -> assertThat(group.status(leader).peers())
                 .anySatisfy(peer -> assertThat(peer.brokerId() == follower && peer.responseWaitMillis() < 100)
                         .isTrue()));
 
@@ -233,7 +227,7 @@ class StorageFaultTest {
     void followerWithAFullDiskKeepsFollowingItsLeader() {
         IntStream.rangeClosed(1, 3).forEach(broker -> disk(broker).space(DiskSpace.EXHAUSTED));
         assertThat(group.produce(ref(first), "a")).isInstanceOf(PartitionReply.DiskFull.class);
-        await(() -> assertThat(group.status(leader).commitIndex()).isPositive());
+        Await.untilAsserted(() -> assertThat(group.status(leader).commitIndex()).isPositive());
         assertThat(group.readAll(ref(first))).isEmpty();
         assertThat(group.status(follower).term()).isEqualTo(first.term());
     }
@@ -251,7 +245,7 @@ class StorageFaultTest {
 
     /** Waits until the replica has been rebuilt exactly once and has caught up. */
     private void awaitRebuilt(int broker, int leaderId) {
-        await(() -> {
+        Await.untilAsserted(() -> {
             assertThat(disk(broker).quarantineCount()).isEqualTo(1);
             PartitionStatus status = group.status(broker);
             assertThat(status.state()).isEqualTo("RUNNING");
@@ -311,12 +305,12 @@ class StorageFaultTest {
         produceSome();
         awaitCaughtUp(follower);
         group.isolate(other);
-        await(() -> assertThat(group.status(leader).peers())
+        Await.untilAsserted(() -> assertThat(group.status(leader).peers())
                 .anyMatch(peer -> peer.brokerId() == other
                         && peer.responseWaitMillis() > ReplicaGroup.STABLE_RAFT.electionTimeoutMillisMin()));
         corruptFirstRecord(follower);
         scrubWhile(() ->
-                await(() -> assertThat(group.status(follower).corruption()).contains("entry 2")));
+                Await.untilAsserted(() -> assertThat(group.status(follower).corruption()).contains("entry 2")));
         for (int i = 0; i < 20; i++) {
             produceSome();
         }
@@ -347,7 +341,7 @@ class StorageFaultTest {
         } else {
             corruptFirstRecord(leader);
         }
-        await(() -> assertThat(group.fetch(ref(first), 0, 100, 0)).isInstanceOf(PartitionReply.ReplicaFailed.class));
+        Await.untilAsserted(() -> assertThat(group.fetch(ref(first), 0, 100, 0)).isInstanceOf(PartitionReply.ReplicaFailed.class));
         LeaderObserved second = group.awaitLeader(first.term());
         assertThat(second.term())
                 .as("leadership was transferred in a single election")
@@ -372,7 +366,7 @@ class StorageFaultTest {
             int brokerWithSpace = full.replica().brokerId() % 3 + 1;
             fastDisks.forEach(
                     (broker, disk) -> disk.space(broker == brokerWithSpace ? DiskSpace.NORMAL : DiskSpace.LOW));
-            await(() -> {
+            Await.untilAsserted(() -> {
                 IntStream.rangeClosed(1, 3)
                         .filter(broker -> broker != brokerWithSpace)
                         .forEach(broker -> assertThat(fastGroup.produce(fastGroup.replica(broker), "a"))
@@ -393,7 +387,7 @@ class StorageFaultTest {
             for (int i = 0; i < 200; i++) {
                 produceSome();
             }
-            await(() -> assertThat(slow.blockedOperations()).isPositive());
+            Await.untilAsserted(() -> assertThat(slow.blockedOperations()).isPositive());
             assertThat(group.status(follower).durableIndex())
                     .isLessThan(group.status(leader).commitIndex());
         } finally {

@@ -24,6 +24,7 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -92,11 +93,11 @@ class TransactionalProduceTest {
             leader.tell(new PartitionCommand.DeleteRecords(0, 10, replies.getRef()));
             assertThat(reply()).isInstanceOf(PartitionReply.Offsets.class);
             write(leader, 8, 1, 0, "open");
-            await(() -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(4 * SEGMENT_BYTES));
+            Await.untilAsserted(() -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(4 * SEGMENT_BYTES));
 
             group.start(lagging);
-            await(() -> assertThat(group.status(lagging).highWatermark()).isEqualTo(11));
-            await(() -> {
+            Await.untilAsserted(() -> assertThat(group.status(lagging).highWatermark()).isEqualTo(11));
+            Await.untilAsserted(() -> {
                 leader.tell(new PartitionCommand.TransferLeadership(0, OptionalInt.of(lagging), replies.getRef()));
                 assertThat(reply()).isNotInstanceOf(PartitionReply.TransferFailed.class);
             });
@@ -170,12 +171,5 @@ class TransactionalProduceTest {
 
     private static void assertEnded(PartitionReply reply) {
         assertThat(((PartitionReply.SequenceRejected) reply).verdict()).isEqualTo(TRANSACTION_ENDED);
-    }
-
-    private void await(Runnable assertion) {
-        replies.awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertion.run();
-            return null;
-        });
     }
 }

@@ -23,6 +23,7 @@ import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.TransferOutcome;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -85,11 +86,10 @@ class TruncatedPartitionTest {
                 }
             }
             group.start(lost);
-            KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
+            Await.untilAsserted(() -> {
                 assertThat(group.status(lost).highWatermark()).isEqualTo(BATCHES);
                 assertThat(group.raftStatus(lost).membership().isVoter(new NodeId(lost)))
                         .isTrue();
-                return null;
             });
 
             TestProbe<TransferOutcome> outcome = KIT.createTestProbe();
@@ -125,9 +125,6 @@ class TruncatedPartitionTest {
     }
 
     private static void awaitPrefixTruncated(ReplicaGroup group, int broker) {
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertThat(group.raftStatus(broker).logStart().index()).isPositive();
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(group.raftStatus(broker).logStart().index()).isPositive());
     }
 }

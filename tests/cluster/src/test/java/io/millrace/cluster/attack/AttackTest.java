@@ -12,7 +12,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
 import com.sun.management.UnixOperatingSystemMXBean;
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.attack.GrpcConnection.Call;
 import io.millrace.protocol.v1.ConsumeCommit;
 import io.millrace.protocol.v1.ConsumeRequest;
@@ -27,6 +26,7 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.SubscribeRequest;
 import io.millrace.raft.message.MessageValidator;
+import io.millrace.testing.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -237,7 +237,7 @@ class AttackTest {
         }
 
         oldest.awaitClosed();
-        ProcessCluster.await(
+        Await.until(
                 "the health page reports the limit",
                 () -> cluster.page(VICTIM, "/api/v1/health").toString().contains("CONNECTION_LIMIT_REACHED"));
         assertThat(cluster.logSince(before, VICTIM)).contains("WARN", "connections");
@@ -426,7 +426,7 @@ class AttackTest {
         }
 
         connections.get(0).awaitClosed();
-        ProcessCluster.await(
+        Await.until(
                 "the receive memory is in use", () -> cluster.metric(CLIENT_RECEIVE_BYTES) > RECEIVE_BYTES_MAX / 2);
         cluster.assertProducersAreServed();
         assertThat(cluster.metric(CLIENT_RECEIVE_BYTES)).isLessThanOrEqualTo(RECEIVE_BYTES_MAX);
@@ -485,7 +485,7 @@ class AttackTest {
 
         // The worst message that an impostor can get accepted. It also shows that the others were well-formed.
         attacker.sendRaftMessage(clusterId, Attacker.voteRequest(IMPATIENT, highestAccepted));
-        ProcessCluster.await("a leader is elected in a later term", () -> term() > highestAccepted);
+        Await.until("a leader is elected in a later term", () -> term() > highestAccepted);
         brokersRecover();
 
         cluster.restart();
@@ -498,7 +498,7 @@ class AttackTest {
         String counter = "millrace_raft_messages_rejected_total";
         long rejected = cluster.metric(counter);
         attacker.sendRaftMessage(clusterId, message);
-        ProcessCluster.await("the message is counted as rejected", () -> cluster.metric(counter) > rejected);
+        Await.until("the message is counted as rejected", () -> cluster.metric(counter) > rejected);
         cluster.assertProducersAreServed();
     }
 

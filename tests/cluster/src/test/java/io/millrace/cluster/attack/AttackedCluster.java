@@ -11,6 +11,7 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -195,13 +196,13 @@ final class AttackedCluster implements AutoCloseable {
         assertProducersAreServed();
         for (String gauge :
                 List.of("millrace_receive_buffer_bytes", "millrace_response_buffer_bytes", "millrace_pending_bytes")) {
-            ProcessCluster.await(gauge + " is 0", () -> metric(gauge) == 0);
+            Await.until(gauge + " is 0", () -> metric(gauge) == 0);
         }
         // The margin is for new log files and for the connections of this test's HTTP client.
-        ProcessCluster.await(
+        Await.until(
                 "the attacker's sockets are closed",
                 () -> metric("process_files_open_files") < before.openFiles() + 20);
-        ProcessCluster.await(
+        Await.until(
                 "the live heap is back near " + before.liveHeapBytes() + " bytes",
                 () -> liveHeapBytes() < before.liveHeapBytes() + HEAP_GROWTH_BYTES_MAX);
         // Rate-limited lines repeat while an attack lasts, which is longer on a slow machine.

@@ -10,6 +10,7 @@ import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -59,7 +60,7 @@ final class Bystander implements AutoCloseable {
     /** Waits for further rounds, and throws if any operation has ever failed. */
     void awaitRounds(int count) {
         long target = rounds.get() + count;
-        ProcessCluster.await("bob has finished " + count + " rounds", () -> running.isDone() || rounds.get() >= target);
+        Await.until("bob has finished " + count + " rounds", () -> running.isDone() || rounds.get() >= target);
         running.getNow(null);
     }
 

@@ -1,6 +1,7 @@
 package io.millrace.cluster.attack;
 
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.testing.Await;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.DataInputStream;
@@ -24,7 +25,7 @@ final class RawConnection implements Closeable {
     RawConnection(Socket socket) throws IOException {
         this.socket = socket;
         socket.setTcpNoDelay(true);
-        socket.setSoTimeout((int) ProcessCluster.TIMEOUT.toMillis());
+        socket.setSoTimeout((int) Await.TIMEOUT.toMillis());
         in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
     }
 

@@ -29,6 +29,7 @@ import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.transport.LengthPrefixed;
 import io.millrace.raft.transport.RaftMessageCodec;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
@@ -108,7 +109,7 @@ class SecureClusterTest {
     void forgedRaftMessageIsRefused() throws IOException {
         admin.admin().createTopic("forged", 1, 3);
         cluster.awaitLeader("forged", 0);
-        ProcessCluster.await(
+        Await.until(
                 "the victim has committed an entry",
                 () -> victimsReplica().path("commitIndex").asLong() > 0);
         byte[] forged = forgedAppendFromBroker1(victimsReplica());
@@ -124,7 +125,7 @@ class SecureClusterTest {
         // The control: with broker 1's own key, the same bytes commit a record.
         try (RawConnection accepted = tls(port, Optional.of(broker(1)))) {
             accepted.write(forged);
-            ProcessCluster.await(
+            Await.until(
                     "the record is committed",
                     () -> victimsReplica().path("highWatermark").asLong() == 1);
         }
@@ -241,7 +242,7 @@ class SecureClusterTest {
             for (String address : cluster.addresses()) {
                 try (MillraceClient local =
                         cluster.clientBuilder().bootstrap(address).build()) {
-                    ProcessCluster.await(
+                    Await.until(
                             address + " has the rule",
                             () -> local.security().listAcls().containsAll(read));
                 }
@@ -253,12 +254,12 @@ class SecureClusterTest {
                     Consumer consumer = alice.newConsumer()) {
                 consumer.assign(consumer.partitionsOf("orders"));
                 consumer.assignment().forEach(partition -> consumer.seek(partition, 0));
-                ProcessCluster.await("alice reads", () -> !consumer.poll(Duration.ofMillis(100))
+                Await.until("alice reads", () -> !consumer.poll(Duration.ofMillis(100))
                         .isEmpty());
 
                 elsewhere.security().deleteAcls(read);
 
-                assertThatThrownBy(() -> consumer.poll(ProcessCluster.TIMEOUT))
+                assertThatThrownBy(() -> consumer.poll(Await.TIMEOUT))
                         .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
                                 .isEqualTo(ErrorCode.NOT_AUTHORIZED));
             }

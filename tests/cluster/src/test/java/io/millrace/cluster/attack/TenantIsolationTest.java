@@ -22,6 +22,7 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
@@ -175,7 +176,7 @@ class TenantIsolationTest {
             }
         }
 
-        ProcessCluster.await(
+        Await.until(
                 "the filters run", () -> eve.routes().list().stream().anyMatch(route -> route.lag() > 0));
         bystander.awaitRounds(ROUNDS);
         assertThat(eve.routes().list()).anyMatch(route -> route.lag() > 0);
@@ -236,7 +237,7 @@ class TenantIsolationTest {
 
         mallory.newProducer().sendSync(ProducerRecord.of("mallory.0", Bytes.wrap(new byte[900])));
 
-        ProcessCluster.await("the routes copy", () -> copies.getAsLong() >= 3);
+        Await.until("the routes copy", () -> copies.getAsLong() >= 3);
         bystander.awaitRounds(ROUNDS);
         assertThat(copies.getAsLong())
                 .isLessThan(20 + 2 * TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNanos));
@@ -255,7 +256,7 @@ class TenantIsolationTest {
 
         IntStream.range(0, 32).forEach(i -> bob.queueAdmin().alterGroup("bob." + i, Map.of("ttl.ms", "1")));
         bob.routes().create("bob.route", "bob.from", "bob.to", "");
-        ProcessCluster.await("health names the principal", () -> cluster.get(1, "/api/v1/health")
+        Await.until("health names the principal", () -> cluster.get(1, "/api/v1/health")
                 .filter(page -> page.body().contains("User:greedy"))
                 .isPresent());
     }
@@ -280,7 +281,7 @@ class TenantIsolationTest {
                         .toList());
         MillraceClient client = cluster.clientBuilder()
                 .credentials(Credentials.password(name, PASSWORD))
-                .timeout(ProcessCluster.TIMEOUT)
+                .timeout(Await.TIMEOUT)
                 .attemptTimeout(Duration.ofMinutes(1))
                 .build();
         clients.add(client);

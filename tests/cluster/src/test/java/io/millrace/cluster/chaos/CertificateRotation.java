@@ -3,6 +3,7 @@ package io.millrace.cluster.chaos;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.security.cert.X509Certificate;
@@ -28,7 +29,7 @@ final class CertificateRotation {
         for (int i = 0; i < renewed.length; i++) {
             CertifiedKey key = renewed[i];
             for (int port : ports.get(i)) {
-                ProcessCluster.await(
+                Await.until(
                         "port " + port + " of broker " + (i + 1) + " has the new certificate",
                         () -> presents(cluster, port, key));
             }

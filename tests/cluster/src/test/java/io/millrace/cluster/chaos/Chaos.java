@@ -8,6 +8,7 @@ import io.millrace.cluster.chaos.audit.Availability.Outage;
 import io.millrace.cluster.chaos.audit.Gaps.Gap;
 import io.millrace.cluster.proxy.NetworkProxy;
 import io.millrace.cluster.proxy.ProxiedCluster;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -396,7 +397,7 @@ final class Chaos implements AutoCloseable {
     private void awaitRecovery(Load load) throws IOException {
         for (int broker = 1; broker <= BROKERS; broker++) {
             int awaited = broker;
-            ProcessCluster.await("broker " + broker + " is ready", () -> {
+            Await.until("broker " + broker + " is ready", () -> {
                 try {
                     supervise();
                 } catch (IOException e) {
@@ -410,7 +411,7 @@ final class Chaos implements AutoCloseable {
         List<Integer> before = load.acknowledgedByPartition();
         for (int partition = 0; partition < partitions; partition++) {
             int awaited = partition;
-            ProcessCluster.await(
+            Await.until(
                     "partition " + partition + " acknowledges records again",
                     () -> load.acknowledgedByPartition().get(awaited) > before.get(awaited));
         }
@@ -420,7 +421,7 @@ final class Chaos implements AutoCloseable {
     private void awaitAgreement() {
         for (int partition = 0; partition < partitions; partition++) {
             int awaited = partition;
-            ProcessCluster.await("the replicas of partition " + partition + " agree", () -> cluster.partition(
+            Await.until("the replicas of partition " + partition + " agree", () -> cluster.partition(
                             1, Load.topic(), awaited)
                     .map(Chaos::agree)
                     .orElse(false));

@@ -13,6 +13,7 @@ import io.millrace.cluster.proxy.NetworkProxy;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -101,7 +102,7 @@ final class CoordinatorProbes {
     void awaitProgress() {
         long now = System.nanoTime();
         threads.forEach(LockSupport::unpark);
-        probes.forEach(probe -> ProcessCluster.await(
+        probes.forEach(probe -> Await.until(
                 "each " + probe.kind() + " succeeds",
                 () -> probe.succeededNanos().get() > now));
     }

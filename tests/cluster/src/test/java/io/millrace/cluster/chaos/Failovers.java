@@ -3,6 +3,7 @@ package io.millrace.cluster.chaos;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.Audit;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -39,7 +40,7 @@ final class Failovers implements AutoCloseable {
                 cluster.kill(leader);
                 int before = load.acknowledged();
                 Thread.sleep(DOWNTIME.toMillis());
-                ProcessCluster.await(
+                Await.until(
                         "a new leader acknowledges records", () -> load.acknowledged() > before + recordsPerSecond);
                 gaps.add(load.longestGapMillis(killedNanos, System.nanoTime()));
                 cluster.start(leader);
@@ -73,7 +74,7 @@ final class Failovers implements AutoCloseable {
     }
 
     private void awaitInSync() {
-        ProcessCluster.await("all replicas are in sync", () -> {
+        Await.until("all replicas are in sync", () -> {
             for (int broker = 1; broker <= BROKERS; broker++) {
                 if (cluster.partition(broker, Load.topic(), 0)
                         .map(Failovers::inSync)

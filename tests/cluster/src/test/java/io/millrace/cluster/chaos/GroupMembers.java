@@ -1,9 +1,9 @@
 package io.millrace.cluster.chaos;
 
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.GroupAudit;
 import io.millrace.cluster.chaos.audit.GroupAudit.Event;
 import io.millrace.cluster.chaos.audit.SentRecords;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -69,7 +69,7 @@ final class GroupMembers implements AutoCloseable {
         for (int i = 0; i < count; i++) {
             slots.add(new Slot(spawn()));
         }
-        ProcessCluster.await(
+        Await.until(
                 "every partition has an owner",
                 () -> events().stream()
                                 .flatMap(List::stream)
@@ -144,7 +144,7 @@ final class GroupMembers implements AutoCloseable {
      */
     void awaitAll(List<SentRecords> sent) {
         try {
-            ProcessCluster.await("the group has handled everything", () -> GroupAudit.missing(sent, events()) == 0);
+            Await.until("the group has handled everything", () -> GroupAudit.missing(sent, events()) == 0);
         } catch (AssertionError timeout) {
             System.out.println(timeout.getMessage());
         }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.KafkaAudit;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -62,7 +63,7 @@ final class KafkaClients implements AutoCloseable {
             spawn(group, "VerifiableConsumer", "", "--group-id", group, "--group-protocol", group, "--verbose");
         }
         for (String group : List.of(CLASSIC, KIP_848)) {
-            ProcessCluster.await(
+            Await.until(
                     "Kafka's consumer '" + group + "' commits",
                     () -> !KafkaAudit.named("offsets_committed", events(group)).isEmpty());
         }
@@ -98,7 +99,7 @@ final class KafkaClients implements AutoCloseable {
                 .forEach(event -> problems.add("a send failed without being retried: " + event));
         Map<Integer, Long> last = lastOffsets(acknowledged);
         for (String group : List.of(CLASSIC, KIP_848)) {
-            ProcessCluster.await("Kafka's consumer '" + group + "' has read up to " + last, () -> {
+            Await.until("Kafka's consumer '" + group + "' has read up to " + last, () -> {
                 Map<Integer, Long> read = lastOffsets(KafkaAudit.named("record_data", events(group)));
                 return last.entrySet().stream().allMatch(end -> read.getOrDefault(end.getKey(), -1L) >= end.getValue());
             });

@@ -2,6 +2,7 @@ package io.millrace.cluster.chaos;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -72,7 +73,7 @@ final class KafkaTransactions implements AutoCloseable {
     void startInput() {
         startStreams(RUN);
         for (String topic : List.of(COPY, "echo")) {
-            ProcessCluster.await(
+            Await.until(
                     "Kafka's tools write to " + topic, () -> Transfers.highWatermark(client, topic, 0) > 0);
         }
     }
@@ -94,7 +95,7 @@ final class KafkaTransactions implements AutoCloseable {
     /** Waits until the application has processed all its input, stops it, and starts the verifier. */
     void startVerifier() throws InterruptedException {
         ProcessCluster.awaitExit(process(RUN));
-        ProcessCluster.await(
+        Await.until(
                 "StreamsEosTest has committed all its input",
                 () -> Transfers.isConsumed(client, APPLICATION, PARTITIONS));
         process(PROCESS).destroy();

@@ -8,11 +8,11 @@ import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.Audit;
 import io.millrace.cluster.chaos.audit.Gaps;
 import io.millrace.cluster.chaos.audit.SentRecords;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -146,7 +146,7 @@ final class Load implements AutoCloseable {
     /** Waits until each partition has acknowledged the given number of additional records. */
     void awaitAcknowledged(int more) {
         List<Integer> before = acknowledgedByPartition();
-        ProcessCluster.await("each partition acknowledges records", () -> {
+        Await.until("each partition acknowledges records", () -> {
             List<Integer> now = acknowledgedByPartition();
             for (int partition = 0; partition < partitions(); partition++) {
                 if (now.get(partition) < before.get(partition) + more) {

@@ -8,6 +8,7 @@ import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,7 +52,7 @@ final class LoadUser {
         for (String address : cluster.addresses()) {
             try (MillraceClient admin =
                     cluster.clientBuilder().bootstrap(address).build()) {
-                ProcessCluster.await(
+                Await.until(
                         address + " has the rules",
                         () -> admin.security().listAcls().containsAll(rules));
             }

@@ -12,6 +12,7 @@ import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.testing.Await;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -95,7 +96,7 @@ class LostBrokersTest {
                 // The unacknowledged record may be present, because the leader may have written it. The acknowledged
                 // one must be.
                 assertThat(read.out()).isIn("acknowledged\n", "acknowledged\nnot acknowledged\n");
-                ProcessCluster.await(
+                Await.until(
                         "the replaced broker has deleted its replicas",
                         () -> cluster.replicaDirectories(lost, Load.topic()) == 0);
                 load.assertAuditPasses();
@@ -119,7 +120,7 @@ class LostBrokersTest {
                 .as("the replicas to reassign, one at a time")
                 .isGreaterThan(2);
         Process drain = cluster.spawn(output, "broker", "drain", "" + DRAINED);
-        ProcessCluster.await("a reassignment is in progress", () -> !admin.listReassignments()
+        Await.until("a reassignment is in progress", () -> !admin.listReassignments()
                 .isEmpty());
         cluster.kill(first);
         cluster.start(first);
@@ -142,7 +143,7 @@ class LostBrokersTest {
     private static void verifyDrainedBrokerCanBeDecommissioned(ProcessCluster cluster, Admin admin) throws Exception {
         assertThat(admin.listReassignments()).isEmpty();
         assertThat(listingOf(admin, DRAINED).leaders()).isZero();
-        ProcessCluster.await(
+        Await.until(
                 "the drained broker's files are deleted",
                 () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
         assertThat(cluster.stop(DRAINED)).isZero();
@@ -167,14 +168,14 @@ class LostBrokersTest {
                 "broker", "config", "set", "--all", "replica-replacement-delay=1s", "reassignment.max-per-broker=10");
         assertThat(set.exitCode()).as(set.err()).isZero();
         cluster.kill(lost);
-        ProcessCluster.await("replicas are replaced", () -> admin.listReassignments().stream()
+        Await.until("replicas are replaced", () -> admin.listReassignments().stream()
                 .anyMatch(reassignment -> reassignment.cause() == PartitionReassignment.Cause.BROKER_LOST));
-        ProcessCluster.await(
+        Await.until(
                 "broker " + lost + " has no replicas",
                 () -> listingOf(admin, lost).replicas() == 0
                         && admin.listReassignments().isEmpty());
         assertThat(listingOf(admin, DRAINED).replicas()).isEqualTo(replicas);
-        ProcessCluster.await(
+        Await.until(
                 "the lost voter is replaced",
                 () -> listingOf(admin, DRAINED).metadataVoter()
                         && !listingOf(admin, lost).metadataVoter());

@@ -1,11 +1,11 @@
 package io.millrace.cluster.chaos;
 
-import static io.millrace.cluster.ProcessCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.proxy.ProxiedCluster;
+import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -66,7 +66,7 @@ class PartialFailureTest {
                 assertFileRoundTrips(cluster, "restarted", controller, third);
                 assertThat(BROKERS).allMatch(id -> restarts(cluster, id) == 0);
                 network.heal(controller, third);
-                await("the link is repaired", () -> health(cluster, controller)
+                Await.until("the link is repaired", () -> health(cluster, controller)
                         .filter(page -> !page.contains("LINK_DOWN"))
                         .isPresent());
                 load.stop();
@@ -80,7 +80,7 @@ class PartialFailureTest {
             throws IOException {
         String link = "link between brokers " + Math.min(one, other) + " and " + Math.max(one, other);
         for (int id : List.of(one, other)) {
-            await(
+            Await.until(
                     "broker " + id + " names the " + link,
                     () -> health(cluster, id).orElse("").contains(link));
         }
@@ -108,7 +108,7 @@ class PartialFailureTest {
                 load.start(60);
                 load.awaitAcknowledged(5);
                 cluster.pause(frozen);
-                await("Kafka's metadata omits the frozen broker", () -> advertisedBrokers(cluster, healthy)
+                Await.until("Kafka's metadata omits the frozen broker", () -> advertisedBrokers(cluster, healthy)
                         .equals(Set.of(restarted, healthy)));
                 load.awaitAcknowledged(5);
 
@@ -120,13 +120,13 @@ class PartialFailureTest {
                 // The frozen broker has been downed, but the majority needs it at once.
                 cluster.kill(restarted);
                 cluster.resume(frozen);
-                await("the downed broker detaches", () -> cluster.log(frozen).contains("is detached"));
+                Await.until("the downed broker detaches", () -> cluster.log(frozen).contains("is detached"));
                 load.awaitAcknowledged(5);
                 run(cluster, "produce", "meanwhile", "--file", FILE.toString());
                 assertThat(BROKERS).allMatch(id -> restarts(cluster, id) == 0);
 
                 cluster.startAll(List.of(restarted));
-                await("all brokers are Akka members again", () -> cluster.page(frozen, "/cluster/members")
+                Await.until("all brokers are Akka members again", () -> cluster.page(frozen, "/cluster/members")
                         .filter(page -> page.findValuesAsText("status").equals(List.of("Up", "Up", "Up")))
                         .isPresent());
                 load.awaitAcknowledged(5);

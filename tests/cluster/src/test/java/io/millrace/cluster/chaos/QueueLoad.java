@@ -10,13 +10,13 @@ import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.scheduler.ScheduledMessage;
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.QueueAudit;
 import io.millrace.cluster.chaos.audit.QueueAudit.Arrival;
 import io.millrace.cluster.chaos.audit.QueueAudit.Delivery;
 import io.millrace.cluster.chaos.audit.QueueAudit.Job;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -257,7 +257,7 @@ public final class QueueLoad implements AutoCloseable {
     private void await(String what, BooleanSupplier condition) {
         List<RuntimeException> errors = new ArrayList<>();
         try {
-            ProcessCluster.await(what, () -> {
+            Await.until(what, () -> {
                 try {
                     return !problems.isEmpty() || condition.getAsBoolean();
                 } catch (CompletionException | MillraceException e) {

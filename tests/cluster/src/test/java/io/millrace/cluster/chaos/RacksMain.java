@@ -7,6 +7,7 @@ import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.LocalTime;
@@ -18,8 +19,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -187,7 +186,7 @@ final class RacksMain {
     private void addBroker() throws IOException {
         start(List.of(ADDED_BROKER));
         admin.rebalanceReplicas(false);
-        poll("the rebalance is complete", () -> !admin.rebalanceReplicas(true).inProgress());
+        Await.until("the rebalance is complete", () -> !admin.rebalanceReplicas(true).inProgress());
         awaitSpread();
         if (broker(ADDED_BROKER).replicas() == 0) {
             problems.add("the added broker has no replicas");
@@ -205,7 +204,7 @@ final class RacksMain {
                 () -> command.isDone() || (broker(id).replicas() == 0 && !voters().contains(id)));
         log("stopping broker " + id);
         cluster.stop(id);
-        ProcessCluster.Result result = command.get(ProcessCluster.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        ProcessCluster.Result result = command.get(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         if (result.exitCode() != 0) {
             throw new AssertionError("Cannot decommission broker " + id + ": " + result.err());
         }
@@ -213,8 +212,8 @@ final class RacksMain {
     }
 
     private void awaitSpread() {
-        poll("each rack has one metadata voter", () -> isSpread(voters()));
-        poll("all reassignments are complete", () -> admin.listReassignments().isEmpty());
+        Await.until("each rack has one metadata voter", () -> isSpread(voters()));
+        Await.until("all reassignments are complete", () -> admin.listReassignments().isEmpty());
         awaitPartitions("have one replica in each rack", partition -> isSpread(partition.replicas()));
         log("voters " + voters() + ", replicas by broker "
                 + admin.listBrokers().stream().collect(Collectors.toMap(BrokerListing::id, BrokerListing::replicas)));
@@ -224,18 +223,9 @@ final class RacksMain {
         List<String> topics =
                 admin.listTopics(true).stream().map(TopicDescription::name).toList();
         topics.forEach(topic ->
-                poll("the partitions of " + topic + " " + state, () -> admin.describeTopic(topic).partitions().stream()
+                Await.until("the partitions of " + topic + " " + state, () -> admin.describeTopic(topic).partitions().stream()
                         .allMatch(condition)));
         log("the partitions of " + topics + " " + state);
-    }
-
-    /** Waits with few requests, because they compete with the brokers for CPU time. */
-    private static void poll(String what, BooleanSupplier condition) {
-        ProcessCluster.await(what, () -> {
-            boolean met = condition.getAsBoolean();
-            LockSupport.parkNanos(met ? 0 : TimeUnit.MILLISECONDS.toNanos(500));
-            return met;
-        });
     }
 
     private void audit(Load load, GroupMembers members, Transfers transfers) throws InterruptedException {

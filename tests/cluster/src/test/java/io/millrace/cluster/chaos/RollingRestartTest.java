@@ -9,6 +9,7 @@ import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,7 +72,7 @@ class RollingRestartTest {
                         load.acknowledged(),
                         (endNanos - startNanos) / 1e9,
                         load.longestGapMillis(startNanos, endNanos));
-                ProcessCluster.await(
+                Await.until(
                         "all records are consumed",
                         () -> reader.isDone()
                                 || handled.values().stream()
@@ -111,7 +112,7 @@ class RollingRestartTest {
      * next restart must wait for them.
      */
     private static void awaitReplicated(ProcessCluster cluster) {
-        ProcessCluster.await("no replica is behind", () -> {
+        Await.until("no replica is behind", () -> {
             int controller = cluster.awaitController();
             return cluster.get(controller, "/api/v1/controller")
                     .filter(response -> response.statusCode() == 200)

@@ -12,6 +12,7 @@ import io.millrace.cluster.proxy.StoreProxy;
 import io.millrace.objectstore.SeaweedServer;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -131,7 +132,7 @@ final class TieredLoad implements AutoCloseable {
         stopping = true;
         reader.join();
         fetches.acquire(FETCHES_IN_FLIGHT_MAX);
-        endOffsets.forEach((partition, end) -> ProcessCluster.await(
+        endOffsets.forEach((partition, end) -> Await.until(
                 partition + " is uploaded up to offset " + end + " and has deleted a local segment",
                 () -> remote(partition)
                         .filter(log -> log.uploadedEndOffset() >= end && (end == 0 || log.localStartOffset() > 0))

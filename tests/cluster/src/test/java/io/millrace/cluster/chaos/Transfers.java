@@ -8,11 +8,11 @@ import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.TransferAudit;
 import io.millrace.cluster.chaos.audit.TransferAudit.Read;
 import io.millrace.cluster.chaos.audit.TransferAudit.Transfer;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -102,7 +102,7 @@ final class Transfers implements AutoCloseable {
         IntStream.range(0, PARTITIONS)
                 .forEach(partition -> new Thread(() -> readLive(partition), "ledger-reader-" + partition).start());
         kafka.ifPresent(KafkaTransactions::startInput);
-        ProcessCluster.await("a transfer is applied", () -> !live.isEmpty());
+        Await.until("a transfer is applied", () -> !live.isEmpty());
     }
 
     /** See {@link TransferWorkers#supervise}. */
@@ -124,12 +124,12 @@ final class Transfers implements AutoCloseable {
             kafka.get().startVerifier();
         }
         List<Read> requests = readAll(REQUESTS, IsolationLevel.READ_COMMITTED);
-        ProcessCluster.await(
+        Await.until(
                 "the workers have committed the offsets of all requests", () -> isConsumed(client, NAME, PARTITIONS));
         workers.close(); // possibly with an open transaction, which must then time out
         for (int partition = 0; partition < PARTITIONS; partition++) {
             int awaited = partition;
-            ProcessCluster.await(
+            Await.until(
                     "the stable offset and the live reader reach the high watermark of " + LEDGER + "-" + partition,
                     () -> livePositions.get(awaited) == highWatermark(client, LEDGER, awaited));
         }
@@ -156,7 +156,7 @@ final class Transfers implements AutoCloseable {
 
     private List<String> auditCopy() {
         String copy = KafkaTransactions.COPY;
-        ProcessCluster.await("Kafka's copier has finished", () -> {
+        Await.until("Kafka's copier has finished", () -> {
             kafka.orElseThrow().supervise();
             return isConsumed(client, copy, 1)
                     && client.reader(copy, 0).offsets().join().latest() == highWatermark(client, copy, 0);

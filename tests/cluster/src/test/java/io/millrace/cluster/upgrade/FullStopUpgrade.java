@@ -15,11 +15,11 @@ import io.millrace.client.producer.TransactionSettings;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.Load;
 import io.millrace.cluster.chaos.LoadUser;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -181,14 +181,14 @@ final class FullStopUpgrade {
             consumer.subscribe("orders");
             cluster.checkEqual(
                     "the group's offset",
-                    consumer.poll(ProcessCluster.TIMEOUT).get(0).offset(),
+                    consumer.poll(Await.TIMEOUT).get(0).offset(),
                     startOffset);
             consumer.commitSync(Map.of(ORDERS, new OffsetAndMetadata(endOffset, "")));
         }
     }
 
     private QueueMessage receive(QueueConsumer queue, long offset) {
-        QueueMessage message = queue.receive(1, ProcessCluster.TIMEOUT).get(0);
+        QueueMessage message = queue.receive(1, Await.TIMEOUT).get(0);
         cluster.checkEqual("the queue's offset", message.record().offset(), offset);
         return message;
     }
@@ -196,7 +196,7 @@ final class FullStopUpgrade {
     /** Waits until a topic has exactly these committed values. */
     private void awaitValues(String topic, String... expected) {
         PartitionReader reader = client.reader(topic, 0);
-        ProcessCluster.await(topic + " has " + List.of(expected), () -> {
+        Await.until(topic + " has " + List.of(expected), () -> {
             List<String> values = new ArrayList<>();
             long end = reader.offsets().join().latest();
             for (long next = 0; next < end; ) {

@@ -3,12 +3,12 @@ package io.millrace.cluster.upgrade;
 import static io.millrace.cluster.upgrade.UpgradedCluster.IDS;
 
 import io.millrace.client.common.MillraceException;
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.GroupMembers;
 import io.millrace.cluster.chaos.Load;
 import io.millrace.cluster.chaos.QueueLoad;
 import io.millrace.cluster.chaos.Transfers;
 import io.millrace.cluster.chaos.audit.Audit;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -110,7 +110,7 @@ final class RollingUpgrade {
         cluster.awaitHealthy();
         // Each mix of builds must change the metadata, and replicate from the restarted broker.
         cluster.client.admin().createTopic("restart-" + ++restarts, 1, 3);
-        ProcessCluster.await("broker " + id + " leads a partition", () -> tryToTransferLeadership(id));
+        Await.until("broker " + id + " leads a partition", () -> tryToTransferLeadership(id));
         load.awaitAcknowledged(2);
         cluster.log("%s broker %d: the longest gap between acknowledgments was %.0f ms"
                 .formatted(step, id, load.longestGapMillis(beginNanos, System.nanoTime())));

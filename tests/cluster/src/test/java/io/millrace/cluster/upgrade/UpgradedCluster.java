@@ -3,6 +3,7 @@ package io.millrace.cluster.upgrade;
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.LoadUser;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,7 +11,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -73,8 +73,7 @@ final class UpgradedCluster {
     /** Waits for the condition that {@code cluster status} reports as OK. */
     void awaitHealthy() {
         IDS.forEach(brokers::awaitReady);
-        ProcessCluster.await("no broker reports a health problem", () -> {
-            LockSupport.parkNanos(250_000_000);
+        Await.until("no broker reports a health problem", () -> {
             var health = client.admin()
                     .describeHealth(client.admin().describeCluster().brokers());
             return health.size() == IDS.size()
@@ -119,7 +118,7 @@ final class UpgradedCluster {
         expect(0, "", "produce payments --schema payments-value --file", brokers.write("{\"amount\": 250}\n"));
         expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end");
         for (int id : IDS) {
-            ProcessCluster.await("broker " + id + " has deleted an uploaded segment", () -> brokers.partition(
+            Await.until("broker " + id + " has deleted an uploaded segment", () -> brokers.partition(
                             id, topic, 0)
                     .filter(status -> status.findPath("localStartOffset").asLong() > 0)
                     .isPresent());

@@ -14,6 +14,7 @@ import io.millrace.node.error.ApiException;
 import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TopicError;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -92,9 +93,9 @@ class ControllerClientTest {
 
         appliedIndex.set(101);
 
-        controller.awaitAssert(LONG, () -> {
+        Await.untilAsserted(() -> {
             time.timePasses(Duration.ofSeconds(1));
-            return assertThat(deleted).isDone();
+            assertThat(deleted).isDone();
         });
     }
 
@@ -175,7 +176,7 @@ class ControllerClientTest {
 
     /** Returns the retried request, after responding that the controller does not have the original. */
     private ControllerCommand.DeleteTopic expectRetry() {
-        return controller.awaitAssert(LONG, () -> {
+        return Await.untilReturned(() -> {
             time.timePasses(RETRY_INTERVAL);
             ControllerCommand command = controller.receiveMessage(Duration.ofMillis(200));
             while (command instanceof ControllerCommand.FindRequest find) {

@@ -29,6 +29,7 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -241,9 +242,7 @@ class RequestStreamTest {
         respond(arrived.take(), 0);
         completed.join();
         responses.join().onCompleted();
-        while (reached.size() < 2) {
-            Thread.onSpinWait();
-        }
+        Await.until("the end of the stream is reported", () -> reached.size() >= 2);
         assertThat(reached).containsExactly(true, false);
     }
 
@@ -301,9 +300,8 @@ class RequestStreamTest {
         MillraceException failure = failureOf(refused.send(request(1), LONG));
         assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED);
         assertThat(failure.isOutcomeUnknown()).isFalse();
-        while (reached.isEmpty()) {
-            Thread.onSpinWait(); // the stream may have ended before the request was submitted
-        }
+        // The stream may have ended before the request was submitted.
+        Await.until("the failure is reported", () -> !reached.isEmpty());
         assertThat(reached).containsOnly(false); // includes the stream that was opened during setup
         assertThat(refused.hasEnded()).isTrue();
     }
@@ -386,9 +384,7 @@ class RequestStreamTest {
         CompletableFuture<FetchResponse> late = fetches.send(FetchRequest.getDefaultInstance(), Duration.ofNanos(1));
         CompletableFuture<FetchResponse> next = fetches.send(FetchRequest.getDefaultInstance(), LONG);
         long later = System.nanoTime() + Duration.ofMillis(20).toNanos();
-        while (System.nanoTime() < later) {
-            Thread.onSpinWait();
-        }
+        Await.until("the timeout has passed", () -> System.nanoTime() >= later);
         broker.join().onNext(fetched(3));
         broker.join().onNext(fetched(2));
         assertThat(next).isCompleted();

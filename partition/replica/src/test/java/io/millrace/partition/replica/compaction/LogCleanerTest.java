@@ -18,6 +18,7 @@ import io.millrace.raft.log.segment.SegmentSummary;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.snapshot.Snapshot;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.HashMap;
@@ -363,9 +364,7 @@ class LogCleanerTest {
                 scheduler.clean(partition.log, partition.plan().orElseThrow());
         CompletableFuture<Boolean> next =
                 scheduler.clean(small.log, small.plan().orElseThrow());
-        while (scheduler.bytes() == 0) {
-            Thread.onSpinWait();
-        }
+        Await.until("the slow round has started", () -> scheduler.bytes() > 0);
         slow.cancel(false);
         assertThat(next.join()).isTrue();
         assertThatThrownBy(slow::join).isInstanceOf(CancellationException.class);

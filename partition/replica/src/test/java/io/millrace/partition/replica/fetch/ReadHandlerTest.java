@@ -24,6 +24,7 @@ import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -73,8 +74,7 @@ class ReadHandlerTest {
      */
     private int awaitFollower(LeaderObserved leader, ReplicaGroup group) {
         int follower = leader.replica().brokerId() % 3 + 1;
-        kit.createTestProbe()
-                .awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
+        Await.untilAsserted(() -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
                         .isInstanceOf(Fetched.class));
         return follower;
     }
@@ -180,7 +180,7 @@ class ReadHandlerTest {
             group.stop(follower);
             group.isolate(follower);
             group.start(follower);
-            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> assertThat(
+            Await.untilAsserted(() -> assertThat(
                             group.status(follower).term())
                     .as("open")
                     .isPositive());
@@ -198,10 +198,7 @@ class ReadHandlerTest {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             ActorRef<ReplicaMessage> follower = group.replica(awaitFollower(leader, group));
-            kit.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-                assertThat(fetch(follower, 0, 0, LINEARIZABLE)).isInstanceOf(Fetched.class);
-                return null;
-            });
+            Await.untilAsserted(() -> assertThat(fetch(follower, 0, 0, LINEARIZABLE)).isInstanceOf(Fetched.class));
             for (int i = 0; i < 50; i++) {
                 group.produce(ref(leader), "v" + i);
                 Fetched fetched = (Fetched) fetch(follower, i, 0, LINEARIZABLE);

@@ -13,6 +13,7 @@ import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.routing.MemberId;
+import io.millrace.testing.Await;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;
@@ -90,10 +91,7 @@ class ProducerStateManagerTest {
                 .isTrue();
 
         CompletableFuture<Void> closing = CompletableFuture.runAsync(group::close);
-        KIT.createTestProbe().awaitAssert(RaftFixtures.TIMEOUT, () -> {
-            assertThat(group.openLogs().count()).isZero();
-            return null;
-        });
+        Await.untilAsserted(() -> assertThat(group.openLogs().count()).isZero());
         assertThatThrownBy(() -> closing.get(200, TimeUnit.MILLISECONDS)).isInstanceOf(TimeoutException.class);
         writeReleased.countDown();
         closing.join();

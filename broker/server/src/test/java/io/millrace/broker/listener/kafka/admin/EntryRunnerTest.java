@@ -12,6 +12,7 @@ import io.millrace.requests.request.ExceptionMapper;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.message.RequestHeaderData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Await;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -129,9 +130,8 @@ class EntryRunnerTest {
     @Test
     void entryIsNotStartedAfterTheDeadline() {
         EntryRunner runner = new EntryRunner(request, 1);
-        for (long start = System.nanoTime(); System.nanoTime() == start; ) {
-            Thread.onSpinWait();
-        }
+        long start = System.nanoTime();
+        Await.until("the clock ticks", () -> System.nanoTime() != start);
 
         var results = runner.change(
                 List.of(1),

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
-import java.time.Duration;
+import io.millrace.testing.Await;
 import java.util.List;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
@@ -296,7 +296,7 @@ class GroupDifferentialTest extends DifferentialTest {
                 return complete;
             };
             if (!assigned.test(first.get())) {
-                Side.poll(step, Duration.ofMinutes(1), next::get, assigned);
+                Await.until("the assignment is complete in " + step, next::get, assigned);
             }
             epoch = next.get().get("memberEpoch").asInt();
         }

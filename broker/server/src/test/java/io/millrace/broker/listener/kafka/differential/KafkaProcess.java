@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka.differential;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.message.MetadataRequestData;
 import io.millrace.shaded.kafka.common.message.MetadataResponseData;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -10,7 +11,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -64,7 +64,7 @@ final class KafkaProcess {
                 throw new IOException("Kafka did not start: " + Files.readString(errors));
             }
         }
-        Side.poll("The probe of Kafka in " + directory, Duration.ofMinutes(3), () -> serves(ports.get(0)), up -> up);
+        Await.until("Kafka in " + directory + " is ready", () -> serves(ports.get(0)));
         return ports.get(0);
     }
 

@@ -9,11 +9,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.differential.Side.Topic;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -319,8 +319,7 @@ class RecordsDifferentialTest extends DifferentialTest {
                     .get();
             // Kafka starts a segment when a later record arrives.
             side.produce(topic, 0, batch("none", record(TIMESTAMP + 10))).get();
-            Side.poll(
-                    "compaction", Duration.ofMinutes(1), () -> readAll(side, topic, 0), records -> records.size() == 4);
+            Await.until("the log is compacted", () -> readAll(side, topic, 0), records -> records.size() == 4);
             for (int offset = 0; offset < 7; offset++) {
                 side.compare("compacted from " + offset, readAll(side, topic, offset));
             }

@@ -2,7 +2,7 @@ package io.millrace.broker.listener.kafka.differential;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
-import java.time.Duration;
+import io.millrace.testing.Await;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -195,9 +195,8 @@ class ShareDifferentialTest extends DifferentialTest {
             side.compare("aborted", recent.awaitRecords().findValue("entries"));
 
             Member latest = new Member(side, topic, "latest").join();
-            JsonNode first = Side.poll(
-                    "The first fetch",
-                    Duration.ofSeconds(20),
+            JsonNode first = Await.until(
+                    "a fetch returns a new record",
                     () -> {
                         side.produce(topic, 0, Batches.plain("new")).get();
                         return latest.fetch().get().findValue("firstOffset");
@@ -286,9 +285,8 @@ class ShareDifferentialTest extends DifferentialTest {
         /** Kafka assigns a topic only in a later heartbeat. */
         Member subscribe(Side.Topic... topics) {
             List<String> names = Stream.of(topics).map(Side.Topic::name).toList();
-            JsonNode assigned = Side.poll(
-                    "The heartbeat",
-                    Duration.ofMinutes(1),
+            JsonNode assigned = Await.until(
+                    "the member has its assignment",
                     () -> {
                         JsonNode response = heartbeat()
                                 .with("{subscribedTopicNames: ?}", names)
@@ -326,9 +324,8 @@ class ShareDifferentialTest extends DifferentialTest {
         }
 
         JsonNode awaitRecords() {
-            return Side.poll(
-                    "The fetch",
-                    Duration.ofSeconds(20),
+            return Await.until(
+                    "a fetch returns records",
                     () -> fetch().get(),
                     found -> found.findValue("deliveryCount") != null);
         }

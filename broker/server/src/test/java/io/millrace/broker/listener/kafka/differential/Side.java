@@ -7,11 +7,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.ApiMessage;
+import io.millrace.testing.Await;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.SocketException;
-import java.time.Duration;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -30,8 +29,6 @@ final class Side implements AutoCloseable {
     static final String NO_TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAA";
     static final long SEED = Long.getLong("differential.seed", 1);
 
-    private static final Duration WAIT_MAX = Duration.ofSeconds(Long.getLong("differential.wait", 60));
-    private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
     private static final Pattern TEMPORARY =
             Pattern.compile("\"(NOT_COORDINATOR|COORDINATOR_NOT_AVAILABLE|COORDINATOR_LOAD_IN_PROGRESS"
                     + "|CONCURRENT_TRANSACTIONS|NOT_LEADER_OR_FOLLOWER|LEADER_NOT_AVAILABLE)\"");
@@ -128,23 +125,6 @@ final class Side implements AutoCloseable {
                         .find();
     }
 
-    static <T> T poll(String what, Duration timeout, Callable<T> attempt, Predicate<T> done) {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        try {
-            T result = attempt.call();
-            while (!done.test(result)) {
-                if (System.nanoTime() - deadline > 0) {
-                    throw new AssertionError(what + " kept returning " + result);
-                }
-                LockSupport.parkNanos(POLL_INTERVAL.toNanos());
-                result = attempt.call();
-            }
-            return result;
-        } catch (Exception e) {
-            throw new AssertionError(what + " failed: " + e, e);
-        }
-    }
-
     /** Closes a connection. The next request on it opens a new one. */
     void disconnect(String connection) {
         try {
@@ -215,7 +195,7 @@ final class Side implements AutoCloseable {
 
         /** Returns the response without comparing it, or the text {@code disconnected}. */
         JsonNode get() {
-            return poll(api.name, WAIT_MAX, this::exchange, done);
+            return Await.until(api.name + " has the expected response", this::exchange, done);
         }
 
         /** Returns the response, and compares all of it. */

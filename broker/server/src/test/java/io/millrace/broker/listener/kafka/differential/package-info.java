@@ -9,7 +9,6 @@
  *
  * <ul>
  *   <li>{@code differential.seed} selects other random sequences;
- *   <li>{@code differential.wait} is the longest wait for a condition, in seconds;
  *   <li>{@code kafka.address} names a running Kafka on the loopback address, configured as in {@code KafkaProcess}.
  * </ul>
  */

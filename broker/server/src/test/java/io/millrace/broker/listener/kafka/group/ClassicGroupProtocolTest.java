@@ -47,6 +47,7 @@ import io.millrace.shaded.kafka.common.message.SyncGroupRequestData;
 import io.millrace.shaded.kafka.common.message.SyncGroupRequestData.SyncGroupRequestAssignment;
 import io.millrace.shaded.kafka.common.message.SyncGroupResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -105,11 +106,8 @@ class ClassicGroupProtocolTest {
         var all = new FindCoordinatorRequestData()
                 .setCoordinatorKeys(
                         IntStream.range(0, 100).mapToObj(String::valueOf).toList());
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (client.call(all, 6, FindCoordinatorResponseData.class).coordinators().stream()
-                .anyMatch(found -> found.errorCode() != 0)) {
-            assertThat(deadline - System.nanoTime()).as("the time left").isPositive();
-        }
+        Await.until("all coordinators are available", () -> client.call(all, 6, FindCoordinatorResponseData.class).coordinators().stream()
+                .allMatch(found -> found.errorCode() == 0));
     }
 
     @AfterAll

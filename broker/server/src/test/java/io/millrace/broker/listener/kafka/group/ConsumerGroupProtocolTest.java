@@ -15,6 +15,7 @@ import io.millrace.shaded.kafka.common.message.OffsetCommitResponseData;
 import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData;
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -231,15 +232,11 @@ class ConsumerGroupProtocolTest {
     }
 
     /** Retries while the groups topic has no leader, as a consumer does. */
-    private static ConsumerGroupHeartbeatResponseData call(ConsumerGroupHeartbeatRequestData request, int version)
-            throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            var response = client.call(request, version, ConsumerGroupHeartbeatResponseData.class);
-            if (response.errorCode() != Errors.COORDINATOR_NOT_AVAILABLE.code() || System.nanoTime() - deadline > 0) {
-                return response;
-            }
-        }
+    private static ConsumerGroupHeartbeatResponseData call(ConsumerGroupHeartbeatRequestData request, int version) {
+        return Await.until(
+                "the coordinator is available",
+                () -> client.call(request, version, ConsumerGroupHeartbeatResponseData.class),
+                response -> response.errorCode() != Errors.COORDINATOR_NOT_AVAILABLE.code());
     }
 
     private static Errors errorOf(ConsumerGroupHeartbeatRequestData request) throws IOException {

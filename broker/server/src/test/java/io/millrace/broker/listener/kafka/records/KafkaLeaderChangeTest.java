@@ -29,6 +29,7 @@ import io.millrace.shaded.kafka.common.message.MetadataResponseData.MetadataResp
 import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -88,12 +89,7 @@ class KafkaLeaderChangeTest {
             broker.broker().whenReady().toCompletableFuture().get(120, TimeUnit.SECONDS);
         }
         try (KafkaTestClient client = connect(1)) {
-            while (client.call(new MetadataRequestData(), 13, MetadataResponseData.class)
-                            .brokers()
-                            .size()
-                    < 3) {
-                Thread.onSpinWait();
-            }
+            Await.until("all brokers have registered", () -> client.call(new MetadataRequestData(), 13, MetadataResponseData.class).brokers().size() == 3);
         }
     }
 
@@ -114,16 +110,14 @@ class KafkaLeaderChangeTest {
         try (KafkaTestClient one = connect(1);
                 KafkaTestClient two = connect(2);
                 KafkaTestClient three = connect(3)) {
-            while (true) {
+            return Await.untilReturned(() -> {
                 List<MetadataResponsePartition> seen = describe(one, topic).partitions();
-                if (!seen.isEmpty()
-                        && seen.get(0).leaderEpoch() > afterEpoch
-                        && seen.get(0).isrNodes().size() == 3
-                        && seen.equals(describe(two, topic).partitions())
-                        && seen.equals(describe(three, topic).partitions())) {
-                    return seen.get(0);
-                }
-            }
+                assertThat(seen.get(0).leaderEpoch()).isGreaterThan(afterEpoch);
+                assertThat(seen.get(0).isrNodes()).hasSize(3);
+                assertThat(describe(two, topic).partitions()).isEqualTo(seen);
+                assertThat(describe(three, topic).partitions()).isEqualTo(seen);
+                return seen.get(0);
+            });
         }
     }
 
@@ -303,9 +297,7 @@ class KafkaLeaderChangeTest {
         for (int broker = 1; broker <= 3; broker++) {
             try (KafkaTestClient client = connect(broker)) {
                 // This includes quiesced partitions and those of the transaction coordinator.
-                while (!underReplicatedTopics(client).equals(List.of(topic))) {
-                    Thread.onSpinWait();
-                }
+                Await.untilAsserted(() -> assertThat(underReplicatedTopics(client)).containsExactly(topic));
                 assertThat(describe(client, topic).partitions().get(0).isrNodes())
                         .doesNotContain(follower);
             }

@@ -56,6 +56,7 @@ import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -431,9 +432,7 @@ class KafkaRecordsTest {
             var unused = consumer.send(inSession(id, 100, fetch(topic, moved)), 12);
             assertThat(hasFetchSessions()).isTrue();
         }
-        while (hasFetchSessions()) { // The disconnect ends the wait and the session.
-            Thread.onSpinWait();
-        }
+        Await.until("the disconnect has ended the wait and the session", () -> !hasFetchSessions());
     }
 
     private static boolean hasFetchSessions() throws Exception {
@@ -578,9 +577,7 @@ class KafkaRecordsTest {
                 1,
                 Map.of("cleanup.policy", "compact", "delete.retention.ms", "0", "max.compaction.lag.ms", "1"));
         write(topic, 0, keyed(null));
-        while (batches(read(fetch(topic, at(0, 0))).get(0)).get(0).recordCount() > 0) {
-            read(fetch(topic, at(0, 1)).setMinBytes(1).setMaxWaitMs(50));
-        }
+        Await.until("the tombstone is removed", () -> batches(read(fetch(topic, at(0, 0))).get(0)).get(0).recordCount() == 0);
         write(topic, 0, keyed(Bytes.utf8("value")));
 
         assertThat(batches(read(fetch(topic, at(0, 0))).get(0))).anyMatch(batch -> batch.recordCount() == 1);

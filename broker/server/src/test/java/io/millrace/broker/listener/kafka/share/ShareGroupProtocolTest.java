@@ -19,6 +19,7 @@ import io.millrace.shaded.kafka.common.message.ShareFetchResponseData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -145,12 +146,7 @@ class ShareGroupProtocolTest {
             consumer.acknowledge(renewed);
             commit(consumer);
 
-            long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
-            while (startOffset("jobs") != 3) {
-                assertThat(deadlineNanos - System.nanoTime())
-                        .as("the time left for the dead letter")
-                        .isPositive();
-            }
+            Await.until("the dead letter is written", () -> startOffset("jobs") == 3);
             var unused = QueueServiceGrpc.newBlockingStub(broker.channel())
                     .redriveDeadLetters(RedriveDeadLettersRequest.newBuilder()
                             .setGroup("jobs")
