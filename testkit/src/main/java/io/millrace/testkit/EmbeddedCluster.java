@@ -10,11 +10,9 @@ import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.testing.Await;
+import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.BindException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -23,19 +21,15 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Random;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -61,30 +55,25 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EmbeddedCluster implements AutoCloseable {
     private static final int BROKERS_MAX = 5;
-    private static final int PORTS_PER_BROKER = 4;
     /** The share of the heap for the caches of all brokers together. The application under test needs memory too. */
     private static final int CACHE_HEAP_PERCENT = 20;
     /** Generous, because test machines are often busy. */
     private static final Duration READY_TIMEOUT = Duration.ofMinutes(2);
-
-    private static final int PORT_MIN = 10_240;
-    private static final int PORT_MAX = 32_000;
-    /** The ports reserved by open clusters. Another cluster must not take a port that is reserved but not bound yet. */
-    private static final Set<Integer> RESERVED_PORTS = ConcurrentHashMap.newKeySet();
 
     private static final String ADMIN = "admin";
     private static final List<String> HOSTS = List.of("localhost", "127.0.0.1");
 
     private final Path directory;
     private final String adminPassword = UUID.randomUUID().toString();
-    private final List<Integer> ports = new ArrayList<>();
+    private final ClusterLayout layout;
     private final Map<Integer, BrokerSettings> settings = new TreeMap<>();
     private final Map<Integer, Broker> running = new TreeMap<>();
     /** Null without security. */
     private @Nullable SecurityDirectory security;
 
-    private EmbeddedCluster(Path directory) {
-        this.directory = directory;
+    private EmbeddedCluster(int brokers) {
+        this.layout = new ClusterLayout(brokers);
+        this.directory = temporaryDirectory();
     }
 
     /**
@@ -142,7 +131,7 @@ public final class EmbeddedCluster implements AutoCloseable {
             throw new IllegalArgumentException(
                     "brokers is " + brokers + ", but an embedded cluster must have 1, 3 or 5");
         }
-        EmbeddedCluster cluster = new EmbeddedCluster(temporaryDirectory());
+        EmbeddedCluster cluster = new EmbeddedCluster(brokers);
         try {
             if (secure) {
                 cluster.createSecurityFiles(brokers);
@@ -325,13 +314,13 @@ public final class EmbeddedCluster implements AutoCloseable {
                         .toArray(CompletableFuture[]::new))
                 .join();
         running.clear();
-        ports.forEach(RESERVED_PORTS::remove);
+        layout.close();
         delete(directory);
     }
 
     /** Returns a single broker that {@link #startBroker} has yet to start, and whose data directory does not exist. */
     static EmbeddedCluster stopped(Map<String, String> overrides) {
-        EmbeddedCluster cluster = new EmbeddedCluster(temporaryDirectory());
+        EmbeddedCluster cluster = new EmbeddedCluster(1);
         cluster.configure(1, overrides);
         return cluster;
     }
@@ -351,24 +340,8 @@ public final class EmbeddedCluster implements AutoCloseable {
     }
 
     private void configure(int brokers, Map<String, String> overrides) {
-        reservePorts(brokers * PORTS_PER_BROKER);
-        String seeds = IntStream.range(0, brokers)
-                .mapToObj(i -> "127.0.0.1:" + ports.get(i * PORTS_PER_BROKER))
-                .collect(Collectors.joining(","));
-        String voters =
-                IntStream.rangeClosed(1, brokers).mapToObj(Integer::toString).collect(Collectors.joining(","));
-        for (int id = 1; id <= brokers; id++) {
-            int first = (id - 1) * PORTS_PER_BROKER;
-            Map<String, String> managed = new HashMap<>();
-            managed.put("millrace.broker-id", Integer.toString(id));
-            managed.put("millrace.data-dir", directory.resolve("broker-" + id).toString());
-            managed.put("millrace.cluster.seeds", brokers == 1 ? "" : seeds); // a single broker needs no seeds
-            managed.put("millrace.cluster.metadata-voters", voters);
-            managed.put("millrace.http.port", Integer.toString(ports.get(first)));
-            managed.put("millrace.cluster.port", Integer.toString(ports.get(first + 1)));
-            managed.put("millrace.client.port", Integer.toString(ports.get(first + 2)));
-            // Ports chosen by the OS could collide with the other reserved ports.
-            managed.put("millrace.cluster.replication-port", Integer.toString(ports.get(first + 3)));
+        for (int id : layout.ids()) {
+            Map<String, String> managed = layout.settings(id, directory.resolve("broker-" + id));
             TreeSet<String> conflict = new TreeSet<>(managed.keySet());
             conflict.retainAll(overrides.keySet());
             if (!conflict.isEmpty()) {
@@ -426,33 +399,6 @@ public final class EmbeddedCluster implements AutoCloseable {
                     "unknown broker " + brokerId + "; the cluster has brokers " + settings.keySet());
         }
         return found;
-    }
-
-    /**
-     * Reserves free ports below the ephemeral range, so that outgoing connections cannot take the ports of a stopped
-     * broker.
-     */
-    private void reservePorts(int count) {
-        Random random = new Random();
-        List<ServerSocket> open = new ArrayList<>();
-        try {
-            while (ports.size() < count) {
-                int port = random.nextInt(PORT_MIN, PORT_MAX);
-                if (RESERVED_PORTS.add(port)) {
-                    try {
-                        open.add(new ServerSocket(port, 1, InetAddress.getLoopbackAddress()));
-                        ports.add(port);
-                    } catch (BindException conflict) {
-                        // in use by another process; try the next port
-                    }
-                }
-            }
-            for (ServerSocket socket : open) {
-                socket.close();
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 
     private static Path temporaryDirectory() {

@@ -7,7 +7,6 @@ import io.grpc.Metadata;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
-import io.millrace.node.FreePorts;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
 import io.millrace.node.config.SettingsLoader;
@@ -16,6 +15,7 @@ import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
 import io.millrace.testing.Await;
+import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -30,7 +30,6 @@ import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -151,26 +150,14 @@ public final class TestBroker implements AutoCloseable {
         Await.untilNotThrown("the HTTP server responds", IOException.class, () -> http("/alive"));
     }
 
-    public static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {
+    public static BrokerSettings settings(Path directory, Map<String, String> overrides) {
         return settings(Optional.empty(), directory, overrides);
     }
 
-    private static BrokerSettings settings(Optional<Path> file, Path directory, Map<String, String> overrides)
-            throws IOException {
-        List<Integer> ports = FreePorts.find(4);
-        Map<String, String> all = new HashMap<>(Map.of(
-                "millrace.data-dir",
-                directory.toString(),
-                "millrace.cluster.bootstrap-delay",
-                "0",
-                "millrace.cluster.port",
-                ports.get(0).toString(),
-                "millrace.client.port",
-                ports.get(1).toString(),
-                "millrace.http.port",
-                ports.get(2).toString(),
-                "millrace.cluster.replication-port",
-                ports.get(3).toString()));
+    private static BrokerSettings settings(Optional<Path> file, Path directory, Map<String, String> overrides) {
+        // The ports stay reserved, because tests restart a closed broker with the same settings.
+        Map<String, String> all = new ClusterLayout(1).settings(1, directory);
+        all.put("millrace.cluster.bootstrap-delay", "0");
         all.putAll(overrides);
         return SettingsLoader.load(file, Map.of(), all);
     }

@@ -1,9 +1,8 @@
 package io.millrace.objectstore;
 
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -50,16 +49,11 @@ public final class SeaweedServer implements AutoCloseable {
                 + " -master.volumeSizeLimitMB=1024 -volume.max=64 -volume.minFreeSpace=0 -filer.localSocket=filer.sock"
                 + " -s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.localSocket=s3.sock";
         List<String> command = new ArrayList<>(List.of(fixed.split(" ", -1)));
-        List<ServerSocket> reserved = new ArrayList<>();
+        Ports ports = Ports.reserve(8);
+        int next = 0;
         for (String service : List.of("s3", "master", "volume", "filer")) {
-            for (String option : List.of(".port=", ".port.grpc=")) {
-                ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                reserved.add(socket);
-                command.add("-" + service + option + socket.getLocalPort());
-            }
-        }
-        for (ServerSocket socket : reserved) {
-            socket.close();
+            command.add("-" + service + ".port=" + ports.get(next++));
+            command.add("-" + service + ".port.grpc=" + ports.get(next++));
         }
         Path log = directory.resolve("weed.log");
         Process process = new ProcessBuilder(command)
@@ -67,7 +61,7 @@ public final class SeaweedServer implements AutoCloseable {
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();
-        SeaweedServer server = new SeaweedServer(process, reserved.get(0).getLocalPort());
+        SeaweedServer server = new SeaweedServer(process, ports.get(0));
         server.awaitBucket(log);
         return server;
     }

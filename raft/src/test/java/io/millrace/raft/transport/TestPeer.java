@@ -1,6 +1,7 @@
 package io.millrace.raft.transport;
 
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -38,7 +39,8 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
     final BlockingQueue<InboundFrame> received = new LinkedBlockingQueue<>();
     final BlockingQueue<Integer> unreachable = new LinkedBlockingQueue<>();
 
-    private final ServerSocket proxy = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    /** The port is reserved, because other peers keep connecting to it after this one has closed. */
+    private final ServerSocket proxy = new ServerSocket(Ports.reserveOne(), 50, InetAddress.getLoopbackAddress());
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final Map<Integer, Integer> bytesPerMilli = new ConcurrentHashMap<>();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.TreeSet;
@@ -29,7 +30,7 @@ class DnsBootstrapTest {
     @EnabledOnOs(value = OS.LINUX, disabledReason = "other systems have only 127.0.0.1 on loopback")
     @Tag("soak")
     void inconsistentDnsResultsBootstrapOneCluster(@TempDir Path directory) throws Exception {
-        int port = ProcessCluster.freePorts(1)[0];
+        int port = Ports.reserveOne();
         try (NameServer dns = new NameServer();
                 ProcessCluster cluster = ProcessCluster.onOneHttpPort(
                         directory,

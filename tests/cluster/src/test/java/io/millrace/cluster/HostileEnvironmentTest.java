@@ -9,6 +9,7 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Inet6Address;
@@ -42,13 +43,7 @@ class HostileEnvironmentTest {
     /** All of these checks share one process, to save time. */
     @Test
     void brokerWorksWithFewDescriptorsLittleMemoryNoLocaleAndNoTempDir() throws Exception {
-        int[] ports = ProcessCluster.freePorts(2);
-        String settings =
-                """
-                millrace { data-dir = "%s/données" }
-                millrace.cluster { port = %d, replication-port = %d }
-                """
-                        .formatted(directory, ports[0], ports[1]);
+        String settings = "millrace.data-dir = \"%s/données\"".formatted(directory);
         String noTemporaryDirectory = "-Djava.io.tmpdir=/dev/null/tmp";
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> settings);
                 MillraceClient client = cluster.client()) {
@@ -67,9 +62,9 @@ class HostileEnvironmentTest {
                     "http.port",
                     portOf(cluster.seeds()),
                     "cluster.port",
-                    ports[0],
+                    cluster.clusterPort(1),
                     "cluster.replication-port",
-                    ports[1]);
+                    cluster.replicationPort(1));
             for (Map.Entry<String, Integer> listener : listeners.entrySet()) {
                 survivesIdleConnections(cluster, client, listener.getKey(), listener.getValue());
             }
@@ -199,7 +194,7 @@ class HostileEnvironmentTest {
         assumeTrue(NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)
                 .anyMatch(address -> address instanceof Inet6Address && address.isLoopbackAddress()));
-        int httpPort = ProcessCluster.freePorts(1)[0];
+        int httpPort = Ports.reserveOne();
         try (NameServer dns = new NameServer();
                 ProcessCluster cluster = ProcessCluster.onOneHttpPort(
                         directory,

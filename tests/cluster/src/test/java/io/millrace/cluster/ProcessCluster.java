@@ -11,11 +11,9 @@ import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
 import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
+import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.BindException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -25,7 +23,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -33,8 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Random;
-import java.util.Set;
+import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -49,16 +45,6 @@ import javax.net.ssl.SSLContext;
  * directory.
  */
 public final class ProcessCluster implements AutoCloseable {
-    /**
-     * The port range is below those of the quickstart and of embedded clusters. Their tests run concurrently and could
-     * take the port of a stopped broker.
-     */
-    private static final int PORT_MIN = 2_048;
-
-    private static final int PORT_MAX = 9_000;
-
-    private static final int PORTS_PER_BROKER = 4;
-
     /** The super user of a secure cluster. */
     public static final String ADMIN = "admin";
 
@@ -70,9 +56,6 @@ public final class ProcessCluster implements AutoCloseable {
     /** The hosts in the brokers' certificates. */
     public static final List<String> HOSTS = List.of("127.0.0.1");
 
-    /** The ports allocated to any cluster in this JVM, because two clusters may start at the same time. */
-    private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
-
     /** Disables the C2 compiler, which does not pay off for short-lived processes and slows their startup. */
     private static final String FAST_STARTUP_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
@@ -80,12 +63,9 @@ public final class ProcessCluster implements AutoCloseable {
     public static final Path HOME = Checkout.ROOT;
 
     private final Path directory;
-    private final int size;
+    private final ClusterLayout layout;
     private final IntFunction<String> more;
-    private final int[] clientPorts;
     private final List<String> http;
-    private final int[] clusterPorts;
-    private final int[] replicationPorts;
     private final Map<Integer, Process> brokers = new ConcurrentHashMap<>();
     private final List<Process> processes = new ArrayList<>();
     private final Optional<SecurityDirectory> security;
@@ -105,7 +85,7 @@ public final class ProcessCluster implements AutoCloseable {
      * @param more returns additional configuration for each broker
      */
     public ProcessCluster(Path directory, int size, IntFunction<String> more) throws IOException {
-        this(directory, freePorts(PORTS_PER_BROKER * size), id -> "127.0.0.1", more, Optional.empty());
+        this(directory, size, id -> ClusterLayout.HOST, OptionalInt.empty(), more, Optional.empty());
     }
 
     /** Creates a cluster with security. Its clients and HTTP requests act as {@link #ADMIN}; its commands do not. */
@@ -115,8 +95,9 @@ public final class ProcessCluster implements AutoCloseable {
         SecurityDirectory files = SecurityDirectory.init(directory.resolve("security"), hosts, ADMIN, ADMIN_PASSWORD);
         return new ProcessCluster(
                 directory,
-                freePorts(PORTS_PER_BROKER * size),
-                id -> "127.0.0.1",
+                size,
+                id -> ClusterLayout.HOST,
+                OptionalInt.empty(),
                 id -> "include required(file(\"" + files.brokerConfig(id) + "\"))\n" + more.apply(id),
                 Optional.of(files));
     }
@@ -129,9 +110,7 @@ public final class ProcessCluster implements AutoCloseable {
      */
     static ProcessCluster onOneHttpPort(Path directory, int size, int port, IntFunction<String> more)
             throws IOException {
-        int[] ports = freePorts(PORTS_PER_BROKER * size);
-        Arrays.fill(ports, 0, size, port);
-        return new ProcessCluster(directory, ports, id -> "127.0.0." + id, more, Optional.empty());
+        return new ProcessCluster(directory, size, id -> "127.0.0." + id, OptionalInt.of(port), more, Optional.empty());
     }
 
     /** Returns a cluster without security in which each broker has all its ports on its own address. */
@@ -141,7 +120,7 @@ public final class ProcessCluster implements AutoCloseable {
                 id -> "millrace { cluster.host = \"%1$s\", client.host = \"%1$s\", security.allow-insecure = on }%n%2$s"
                         .formatted(host.apply(id), more.apply(id));
         ProcessCluster cluster =
-                new ProcessCluster(directory, freePorts(PORTS_PER_BROKER * size), host, settings, Optional.empty());
+                new ProcessCluster(directory, size, host, OptionalInt.empty(), settings, Optional.empty());
         cluster.clientHost = host;
         return cluster;
     }
@@ -149,75 +128,40 @@ public final class ProcessCluster implements AutoCloseable {
     /**
      * Creates the configuration files.
      *
-     * @param ports all HTTP ports, then all client ports, all cluster ports and all replication ports
+     * @param sharedHttpPort the HTTP port of all brokers, or empty if each has its own
      */
     private ProcessCluster(
             Path directory,
-            int[] ports,
+            int size,
             IntFunction<String> httpHost,
+            OptionalInt sharedHttpPort,
             IntFunction<String> more,
             Optional<SecurityDirectory> security)
             throws IOException {
         this.directory = directory;
-        this.size = ports.length / PORTS_PER_BROKER;
+        this.layout = new ClusterLayout(size);
         this.more = more;
         this.security = security;
         HttpClient.Builder builder = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(2));
         security.ifPresent(files -> builder.sslContext(TlsStores.context(
                 Optional.empty(), files.authority().certifiedKey().chain())));
         this.httpClient = builder.build();
-        this.http = IntStream.range(0, size)
-                .mapToObj(i -> httpHost.apply(i + 1) + ":" + ports[i])
+        this.http = layout.ids().stream()
+                .map(id -> httpHost.apply(id) + ":" + sharedHttpPort.orElse(layout.httpPort(id)))
                 .toList();
-        this.clientPorts = Arrays.copyOfRange(ports, size, 2 * size);
-        this.clusterPorts = Arrays.copyOfRange(ports, 2 * size, 3 * size);
-        this.replicationPorts = Arrays.copyOfRange(ports, 3 * size, 4 * size);
-        // The member with the lowest address is Akka's leader. Sorting gives that address to broker 1.
-        Arrays.sort(clusterPorts);
-        for (int id = 1; id <= size; id++) {
+        for (int id : layout.ids()) {
             Files.writeString(configOf(id), configuration(id));
-        }
-    }
-
-    /**
-     * Returns free ports below the ephemeral range, so that a killed broker finds its port still free when it restarts.
-     */
-    public static int[] freePorts(int count) throws IOException {
-        Random random = new Random();
-        List<ServerSocket> open = new ArrayList<>();
-        try {
-            while (open.size() < count) {
-                int port = random.nextInt(PORT_MIN, PORT_MAX);
-                if (ALLOCATED_PORTS.add(port)) {
-                    tryToOpen(port).ifPresent(open::add);
-                }
-            }
-            return open.stream().mapToInt(ServerSocket::getLocalPort).toArray();
-        } finally {
-            for (ServerSocket socket : open) {
-                socket.close();
-            }
-        }
-    }
-
-    private static Optional<ServerSocket> tryToOpen(int port) throws IOException {
-        try {
-            return Optional.of(new ServerSocket(port, 1, InetAddress.getLoopbackAddress()));
-        } catch (BindException taken) {
-            return Optional.empty();
         }
     }
 
     private String configuration(int id) {
         String seeds = http.stream().map(address -> '"' + address + '"').collect(Collectors.joining(", "));
         String[] address = http.get(id - 1).split(":", 2);
-        String voters =
-                IntStream.rangeClosed(1, size).mapToObj(Integer::toString).collect(Collectors.joining(", "));
         return """
                 millrace {
                   broker-id = %d
                   data-dir = "%s"
-                  cluster { name = "test", host = "127.0.0.1", port = %d, seeds = [%s], metadata-voters = [%s] }
+                  cluster { name = "test", host = "127.0.0.1", port = %d, seeds = [%s], metadata-voters = %s }
                   cluster.replication-port = %d
                   client { host = "127.0.0.1", port = %d }
                   http { host = "%s", port = %s }
@@ -226,11 +170,11 @@ public final class ProcessCluster implements AutoCloseable {
                         .formatted(
                                 id,
                                 dataOf(id),
-                                clusterPorts[id - 1],
+                                layout.clusterPort(id),
                                 seeds,
-                                voters,
-                                replicationPorts[id - 1],
-                                clientPorts[id - 1],
+                                layout.ids(),
+                                layout.replicationPort(id),
+                                layout.clientPort(id),
                                 address[0],
                                 address[1])
                 + more.apply(id);
@@ -265,22 +209,22 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Returns the client addresses of the brokers, in id order. */
     public List<String> addresses() {
-        return IntStream.range(0, size)
-                .mapToObj(i -> clientHost.apply(i + 1) + ":" + clientPorts[i])
+        return layout.ids().stream()
+                .map(id -> clientHost.apply(id) + ":" + clientPort(id))
                 .toList();
     }
 
     /** Returns the port on 127.0.0.1 on which a broker receives Raft messages, unless its configuration overrides it. */
     public int replicationPort(int id) {
-        return replicationPorts[id - 1];
+        return layout.replicationPort(id);
     }
 
     public int clientPort(int id) {
-        return clientPorts[id - 1];
+        return layout.clientPort(id);
     }
 
     public int clusterPort(int id) {
-        return clusterPorts[id - 1];
+        return layout.clusterPort(id);
     }
 
     public int httpPort(int id) {
@@ -335,7 +279,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     public void startAll() throws IOException, InterruptedException {
-        startAll(IntStream.rangeClosed(1, size).boxed().toList());
+        startAll(layout.ids());
     }
 
     /** Starts these brokers together and waits until they are ready. */
@@ -627,7 +571,7 @@ public final class ProcessCluster implements AutoCloseable {
         }
     }
 
-    /** Kills all processes that this cluster started, and no others. */
+    /** Kills all processes that this cluster started, and no others, and releases its ports. */
     @Override
     public void close() {
         ProcessCoverage.save(processes);
@@ -635,5 +579,6 @@ public final class ProcessCluster implements AutoCloseable {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
         }
+        layout.close();
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -116,7 +117,7 @@ class StartupFailureTest {
     }
 
     private static Path configuration(String name, int id, String seeds, String voters, Path data) throws IOException {
-        int[] ports = ProcessCluster.freePorts(4);
+        Ports ports = Ports.reserve(4);
         return Files.writeString(
                 directory.resolve(name + ".conf"),
                 """
@@ -129,16 +130,16 @@ class StartupFailureTest {
                   cluster.replication-port = %d
                 }
                 """
-                        .formatted(id, data, ports[0], seeds, voters, ports[1], ports[2], ports[3]));
+                        .formatted(id, data, ports.get(0), seeds, voters, ports.get(1), ports.get(2), ports.get(3)));
     }
 
-    private static List<String> onFreePorts() throws IOException {
-        int[] ports = ProcessCluster.freePorts(4);
+    private static List<String> onFreePorts() {
+        Ports ports = Ports.reserve(4);
         List<String> overrides = new ArrayList<>();
-        overrides.add("-Dmillrace.cluster.port=" + ports[0]);
-        overrides.add("-Dmillrace.client.port=" + ports[1]);
-        overrides.add("-Dmillrace.http.port=" + ports[2]);
-        overrides.add("-Dmillrace.cluster.replication-port=" + ports[3]);
+        overrides.add("-Dmillrace.cluster.port=" + ports.get(0));
+        overrides.add("-Dmillrace.client.port=" + ports.get(1));
+        overrides.add("-Dmillrace.http.port=" + ports.get(2));
+        overrides.add("-Dmillrace.cluster.replication-port=" + ports.get(3));
         return overrides;
     }
 }

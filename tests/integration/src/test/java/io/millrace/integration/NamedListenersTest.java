@@ -25,13 +25,14 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
 import io.millrace.testing.Await;
+import io.millrace.testing.ClusterLayout;
+import io.millrace.testing.Ports;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -45,8 +46,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -87,6 +86,7 @@ class NamedListenersTest {
     private static final Credentials ADMIN = Credentials.password("admin", PASSWORD);
     private static final Map<String, String> LISTENERS = Map.of(
             "open", "PLAINTEXT", "partial", "PLAINTEXT", "sasl", "SASL_PLAINTEXT", "mutual", "SSL", "tls", "SASL_SSL");
+    private static final ClusterLayout LAYOUT = new ClusterLayout(3);
     private static final Map<String, Integer> PORTS = new HashMap<>();
     private static final Map<Integer, Broker> BROKERS = new HashMap<>();
 
@@ -286,24 +286,7 @@ class NamedListenersTest {
     }
 
     private static BrokerSettings settings(int id, Map<String, Object> changes) {
-        Map<String, Object> all = new HashMap<>(Map.of(
-                "broker-id",
-                id,
-                "data-dir",
-                directory.resolve("broker-" + id),
-                "cache-heap-percent",
-                5,
-                "cluster.bootstrap-delay",
-                0,
-                "cluster.metadata-voters",
-                "1,2,3"));
-        all.put(
-                "cluster.seeds",
-                IntStream.of(1, 2, 3)
-                        .mapToObj(seed -> "127.0.0.1:" + port("http.port", seed))
-                        .collect(Collectors.joining(",")));
-        List.of("http.port", "client.port", "cluster.port", "cluster.replication-port")
-                .forEach(key -> all.put(key, port(key, id)));
+        Map<String, Object> all = new HashMap<>(Map.of("cache-heap-percent", 5, "cluster.bootstrap-delay", 0));
         List.of("http.host", "client.host", "cluster.host").forEach(key -> all.put(key, "127.0.0.1"));
         LISTENERS.forEach((name, protocol) -> {
             if (id != 3 || !name.equals("partial")) {
@@ -312,24 +295,13 @@ class NamedListenersTest {
             }
         });
         all.putAll(changes);
-        Map<String, String> overrides = new HashMap<>();
+        Map<String, String> overrides = LAYOUT.settings(id, directory.resolve("broker-" + id));
         all.forEach((key, value) -> overrides.put("millrace." + key, value.toString()));
         return SettingsLoader.load(Optional.of(security.brokerConfig(id)), Map.of(), overrides);
     }
 
-    /** Chooses ports below the ephemeral range, so that no outgoing connection takes one before it is bound. */
-    private static int port(String name, int broker) {
-        while (!PORTS.containsKey(name + broker)) {
-            try (var socket = new ServerSocket(
-                    ThreadLocalRandom.current().nextInt(5_000, 9_000), 1, InetAddress.getLoopbackAddress())) {
-                if (!PORTS.containsValue(socket.getLocalPort())) {
-                    PORTS.put(name + broker, socket.getLocalPort());
-                }
-            } catch (IOException inUse) {
-                // Try another port.
-            }
-        }
-        return Objects.requireNonNull(PORTS.get(name + broker));
+    private static int port(String listener, int broker) {
+        return PORTS.computeIfAbsent(listener + broker, key -> Ports.reserveOne());
     }
 
     private static boolean isOn(String listener, Node node) {

@@ -1,6 +1,7 @@
 package io.millrace.testing;
 
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
@@ -25,8 +26,9 @@ public final class ClusterLayout implements AutoCloseable {
         this.ports = Ports.reserve(PORTS_PER_BROKER * size);
     }
 
-    public int size() {
-        return size;
+    /** Returns the broker ids in ascending order. */
+    public List<Integer> ids() {
+        return IntStream.rangeClosed(1, size).boxed().toList();
     }
 
     public int clientPort(int id) {
@@ -64,7 +66,7 @@ public final class ClusterLayout implements AutoCloseable {
     }
 
     private String ofAllBrokers(IntFunction<String> value) {
-        return IntStream.rangeClosed(1, size).mapToObj(value).collect(Collectors.joining(","));
+        return ids().stream().map(value::apply).collect(Collectors.joining(","));
     }
 
     @Override

@@ -9,6 +9,7 @@ import io.millrace.node.config.SettingsLoader;
 import io.millrace.node.storage.ClusterRecord;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.KnownMembers;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -25,13 +26,10 @@ class EarlyProbesTest {
     private static final String HOST = "127.0.0.1";
 
     private final Path path;
-    private final int port;
+    private final int port = Ports.reserveOne();
 
-    EarlyProbesTest(@TempDir Path path) throws IOException {
+    EarlyProbesTest(@TempDir Path path) {
         this.path = path;
-        try (ServerSocket free = listen(0)) {
-            this.port = free.getLocalPort();
-        }
     }
 
     @Test

@@ -14,6 +14,7 @@ import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -84,7 +85,7 @@ class PeerSecurityTest {
         return serve(
                 TlsStores.context(Optional.of(key), Pem.readCertificates(files.caFile()))
                         .getServerSocketFactory()
-                        .createServerSocket(0, 8, InetAddress.getLoopbackAddress()),
+                        .createServerSocket(Ports.reserveOne(), 8, InetAddress.getLoopbackAddress()),
                 claimedId);
     }
 

@@ -12,13 +12,13 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.node.FreePorts;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.transport.PeerConnections;
 import io.millrace.raft.transport.PeerId;
 import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -51,7 +51,7 @@ class ForwardingBackpressureTest {
 
     private static PeerConnections open(int brokerId) {
         try {
-            int port = FreePorts.find(1).get(0);
+            int port = Ports.reserveOne();
             return PeerConnections.open(new PeerConnections.Settings(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
                     Optional.empty(),

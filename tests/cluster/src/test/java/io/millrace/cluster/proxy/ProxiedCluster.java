@@ -1,10 +1,12 @@
 package io.millrace.cluster.proxy;
 
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 
 /**
  * A {@link ProcessCluster} whose cluster and replication ports are behind a {@link NetworkProxy}, so that a test can
@@ -22,8 +24,8 @@ public final class ProxiedCluster implements AutoCloseable {
      * @param more returns additional configuration for each broker
      */
     public ProxiedCluster(Path directory, int size, boolean secure, IntFunction<String> more) throws IOException {
-        clusterPorts = ProcessCluster.freePorts(size);
-        replicationPorts = ProcessCluster.freePorts(size);
+        clusterPorts = IntStream.generate(Ports::reserveOne).limit(size).toArray();
+        replicationPorts = IntStream.generate(Ports::reserveOne).limit(size).toArray();
         network = new NetworkProxy(size);
         int[] clusterProxies = network.open(clusterPorts);
         int[] replicationProxies = network.open(replicationPorts);

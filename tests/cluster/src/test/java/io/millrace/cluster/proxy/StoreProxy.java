@@ -1,7 +1,7 @@
 package io.millrace.cluster.proxy;
 
-import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.Fault;
+import io.millrace.testing.Ports;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,7 +17,7 @@ import java.nio.charset.StandardCharsets;
 public final class StoreProxy implements Closeable {
     private static final String BEFORE_ACCESS_KEY = "Credential=";
 
-    private final int port = ProcessCluster.freePorts(1)[0];
+    private final int port = Ports.reserveOne();
     private final int targetPort;
     private final NetworkProxy.Link link = new NetworkProxy.Link();
     private volatile ServerSocket listener;

@@ -30,6 +30,7 @@ import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -292,7 +293,7 @@ class RequestStreamTest {
 
     @Test
     void connectionFailureMeansThatNothingWasSent() {
-        int port = server.getPort();
+        int port = Ports.reserveOne();
         server.shutdownNow();
         RequestStream<ProduceRequest, ProduceResponse, ?, ?> refused = produceStream(
                 NettyChannelBuilder.forAddress("127.0.0.1", port).usePlaintext().build(),

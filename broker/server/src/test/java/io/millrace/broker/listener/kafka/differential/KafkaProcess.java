@@ -4,15 +4,12 @@ import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.message.MetadataRequestData;
 import io.millrace.shaded.kafka.common.message.MetadataResponseData;
 import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 
 /** The real Kafka. It starts on first use, and ends with this JVM. */
 final class KafkaProcess {
@@ -46,7 +43,7 @@ final class KafkaProcess {
     private static int start() throws IOException {
         Path directory = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "kafka");
         Path errors = directory.resolve("launcher.log");
-        List<Integer> ports = unusedPorts();
+        Ports ports = Ports.reserve(2);
         try (FileChannel downloads = FileChannel.open(
                 Path.of("target", "kafka.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             downloads.lock(); // Another test JVM may be downloading Kafka.
@@ -56,8 +53,8 @@ final class KafkaProcess {
                             SCRIPT,
                             "kafka",
                             directory.toString(),
-                            ports.get(0).toString(),
-                            ports.get(1).toString())
+                            Integer.toString(ports.get(0)),
+                            Integer.toString(ports.get(1)))
                     .redirectError(errors.toFile())
                     .start();
             if (shell.getInputStream().read() < 0) {
@@ -66,25 +63,6 @@ final class KafkaProcess {
         }
         Await.until("Kafka in " + directory + " is ready", () -> serves(ports.get(0)));
         return ports.get(0);
-    }
-
-    /** Kafka binds its ports after many seconds, so they are below the range from which other tests get theirs. */
-    private static List<Integer> unusedPorts() {
-        return ThreadLocalRandom.current()
-                .ints(1000, 12_000, 19_000)
-                .distinct()
-                .filter(KafkaProcess::isFree)
-                .limit(2)
-                .boxed()
-                .toList();
-    }
-
-    private static boolean isFree(int candidate) {
-        try (ServerSocket socket = new ServerSocket(candidate, 1, InetAddress.getLoopbackAddress())) {
-            return socket.isBound();
-        } catch (IOException inUse) {
-            return false;
-        }
     }
 
     private static boolean serves(int candidate) {

@@ -16,7 +16,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
-import io.millrace.node.FreePorts;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.AdminServiceGrpc;
@@ -30,19 +29,18 @@ import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.testing.Await;
+import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -67,23 +65,13 @@ class KafkaLeaderChangeTest {
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        List<Integer> ports = FreePorts.find(12);
-        for (int i = 0; i < 3; i++) {
-            Map<String, String> settings = new HashMap<>(Map.of(
-                    "millrace.broker-id", Integer.toString(i + 1),
-                    "millrace.cluster.port", ports.get(i).toString(),
-                    "millrace.http.port", ports.get(3 + i).toString(),
-                    "millrace.client.port", ports.get(6 + i).toString(),
-                    "millrace.cluster.replication-port", ports.get(9 + i).toString()));
-            settings.put(
-                    "millrace.cluster.seeds",
-                    ports.subList(3, 6).stream()
-                            .map(port -> "127.0.0.1:" + port)
-                            .collect(Collectors.joining(",")));
-            settings.put("millrace.cluster.metadata-voters", "1,2,3");
+        ClusterLayout layout = new ClusterLayout(3);
+        for (int id : layout.ids()) {
+            Path data = directory.resolve("broker-" + id);
+            Map<String, String> settings = layout.settings(id, data);
             settings.put("millrace.raft.quiesce-after", "1s");
-            settings.put("millrace.rack", "rack-" + (i + 1));
-            BROKERS.add(TestBroker.startUnready(TestBroker.settings(directory.resolve("broker-" + i), settings)));
+            settings.put("millrace.rack", "rack-" + id);
+            BROKERS.add(TestBroker.startUnready(TestBroker.settings(data, settings)));
         }
         for (TestBroker broker : BROKERS) {
             broker.broker().whenReady().toCompletableFuture().get(120, TimeUnit.SECONDS);
