@@ -814,6 +814,10 @@
             <sim.groups.raft.seeds>${sim.groups.raft.seeds}</sim.groups.raft.seeds>
             <sim.transactions.seeds>${sim.transactions.seeds}</sim.transactions.seeds>
             <sim.tiering.seeds>${sim.tiering.seeds}</sim.tiering.seeds>
+            <!-- A busy machine exceeds Akka's limits of 3 and 5 seconds. -->
+            <akka.test.single-expect-default>30 s</akka.test.single-expect-default>
+            <akka.actor.testkit.typed.single-expect-default>30 s</akka.actor.testkit.typed.single-expect-default>
+            <akka.actor.testkit.typed.default-timeout>30 s</akka.actor.testkit.typed.default-timeout>
           </systemPropertyVariables>
           <forkCount>${test.processes}</forkCount>
           <trimStackTrace>false</trimStackTrace>

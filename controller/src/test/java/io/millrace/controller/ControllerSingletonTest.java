@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the controller on a real single-node Akka cluster, with a metadata group that commits immediately. */
 class ControllerSingletonTest {
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Await.TIMEOUT;
     private static final Config CONFIG = ConfigFactory.parseString(
                     """
                     akka.actor.provider = cluster

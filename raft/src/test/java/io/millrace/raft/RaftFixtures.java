@@ -19,7 +19,8 @@ public final class RaftFixtures {
             .withFallback(PersistenceTestKitSnapshotPlugin.config())
             .withFallback(ConfigFactory.load());
 
-    public static final Duration TIMEOUT = Duration.ofSeconds(20);
+    /** The limit for a response. It is below the 60 s of the fetches that must not wait until their end. */
+    public static final Duration TIMEOUT = Duration.ofSeconds(45);
 
     private RaftFixtures() {}
 

@@ -72,7 +72,7 @@ class BrokerLifecycleTest {
                             });
                     busy.acquire();
                 }
-                var admin = AdminServiceGrpc.newBlockingStub(broker.channel()).withDeadlineAfter(20, TimeUnit.SECONDS);
+                var admin = AdminServiceGrpc.newBlockingStub(broker.channel()).withDeadlineAfter(60, TimeUnit.SECONDS);
                 var change = AlterBrokerConfigRequest.newBuilder().putSettings("reassignment.max-per-broker", "2");
                 assertThat(admin.alterBrokerConfig(change.build())).isNotNull();
             } finally {

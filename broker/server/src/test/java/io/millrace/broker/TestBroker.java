@@ -39,8 +39,6 @@ import javax.net.ssl.SSLContext;
 
 /** A real broker in this JVM, with gRPC and HTTP on loopback, LevelDB, and logs on disk. */
 public final class TestBroker implements AutoCloseable {
-    private static final long READY_SECONDS_MAX = 60;
-
     /** The super user of a secure broker. */
     public static final String ADMIN = "admin";
 
@@ -64,7 +62,7 @@ public final class TestBroker implements AutoCloseable {
     public static TestBroker startSecure(Path directory, Map<String, String> overrides) throws Exception {
         BrokerSettings settings = secureSettings(directory, overrides);
         TestBroker started = new TestBroker(Broker.start(settings), settings);
-        started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
+        started.broker.whenReady().toCompletableFuture().get(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         return started;
     }
 
@@ -134,7 +132,7 @@ public final class TestBroker implements AutoCloseable {
     public static TestBroker start(Path directory, Map<String, String> overrides) throws Exception {
         BrokerSettings settings = settings(directory, overrides);
         TestBroker started = new TestBroker(Broker.start(settings), settings);
-        started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
+        started.broker.whenReady().toCompletableFuture().get(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         return started;
     }
 

@@ -38,8 +38,8 @@ import io.millrace.raft.model.Role;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.snapshot.Snapshot;
+import io.millrace.testing.Await;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -638,7 +638,7 @@ class MetadataReplicaTest {
         owner.tell(new RaftEvent.Committed(9, true));
         // The fake log never shrinks, so the replica requests a truncation after every applied entry.
         raft.fishForMessage(
-                Duration.ofSeconds(10),
+                Await.TIMEOUT,
                 command -> command.equals(new RaftCommand.TruncatePrefix(5))
                         ? FishingOutcomes.complete()
                         : FishingOutcomes.continueAndIgnore());

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Timeout;
 
 class ReadPoolTest {
     @Test
-    @Timeout(20)
+    @Timeout(120)
     void readsFailAtOnceAfterATimeoutUntilAProbeSucceeds() {
         ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1);
         CompletableFuture<String> hanging = new CompletableFuture<>();

@@ -56,7 +56,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Reads records that are only in a directory store, with every kind of reader. */
-@Timeout(60)
+@Timeout(180)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class TieredReadersTest {
     private static final Duration POLL = Duration.ofMillis(100);

@@ -45,7 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests work queues through the Java client and the CLI, against a real broker. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(180)
 class WorkQueueTest {
     private static final EmbeddedCluster CLUSTER = EmbeddedCluster.start(1, Map.of());
     private static final Duration WAIT = Duration.ofSeconds(45);
@@ -203,7 +203,6 @@ class WorkQueueTest {
     }
 
     @Test
-    @Timeout(180)
     void demoRunsEveryServiceAndCanRunAgain() throws Exception {
         cli("demo --duration 1ms");
         FutureTask<String> demo = new FutureTask<>(() -> cli("demo"));

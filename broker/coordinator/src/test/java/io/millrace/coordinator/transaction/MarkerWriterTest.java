@@ -27,8 +27,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests which topics need a marker. */
 class MarkerWriterTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString(
-            "akka.actor.provider = local, akka.actor.testkit.typed.single-expect-default = 30 s"));
+    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
     private static final PartitionKey PARTITION = new PartitionKey(5, 0);
     private static final TransactionMarker MARKER = new TransactionMarker(7, (short) 1, 1, true);
 

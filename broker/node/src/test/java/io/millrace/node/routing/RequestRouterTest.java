@@ -518,7 +518,7 @@ class RequestRouterTest {
     }
 
     private static PartitionReply awaitResponse(PartitionCall call) throws Exception {
-        return call.response().toCompletableFuture().get(5, TimeUnit.SECONDS);
+        return call.response().toCompletableFuture().get(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
 
     private static ApiError awaitError(PartitionCall call) {

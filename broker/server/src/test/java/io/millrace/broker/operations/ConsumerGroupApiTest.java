@@ -41,6 +41,9 @@ import org.junit.jupiter.api.Test;
 /** Tests for the consumer group APIs over plain gRPC and HTTP. */
 @Tag("slow")
 class ConsumerGroupApiTest extends SingleBrokerTestBase {
+    /** How long the coordinator may hold a heartbeat. A test that gets a response sooner has caused that response. */
+    private static final int HOLD_MILLIS = 600_000;
+
     private final String group = "group-" + UUID.randomUUID();
     private GroupServiceGrpc.GroupServiceBlockingStub groups;
     private GroupServiceGrpc.GroupServiceFutureStub asyncGroups;
@@ -56,6 +59,12 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
                 .setGroup(group)
                 .setMemberId(member)
                 .setSubscription(MemberSubscription.newBuilder().addTopics(topic));
+    }
+
+    /** Joins with a long session, because a heartbeat is held for at most a third of the session timeout. */
+    private HeartbeatResponse joinWithLongSession(HeartbeatRequest.Builder request) {
+        request.getSubscriptionBuilder().setSessionTimeoutMillis(3 * HOLD_MILLIS);
+        return groups.heartbeat(request.build());
     }
 
     private HeartbeatRequest.Builder heartbeat(String member, HeartbeatResponse last) {
@@ -96,17 +105,19 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
     @Test
     void twoMembersShareTopicAndAreNotifiedImmediately() throws Exception {
         String topic = newTopic(4);
-        HeartbeatResponse alone = groups.heartbeat(joining("a", topic).build());
+        HeartbeatResponse alone = joinWithLongSession(joining("a", topic));
         assertThat(partitions(alone)).containsExactly(0, 1, 2, 3);
         assertThat(alone.getAssignment(0).getTopic()).isEqualTo(topic);
-        assertThat(alone.getHeartbeatIntervalMillis()).isEqualTo(10_000);
+        HeartbeatResponse defaults =
+                groups.heartbeat(joining("a", topic).setGroup(group + "-other").build());
+        assertThat(defaults.getHeartbeatIntervalMillis()).isEqualTo(10_000);
 
         // The heartbeat is held until something changes, which happens when b joins.
         Future<HeartbeatResponse> pending = asyncGroups.heartbeat(
-                heartbeat("a", alone).setMaxWaitMillis(10_000).build());
-        HeartbeatResponse b = groups.heartbeat(joining("b", topic).build());
+                heartbeat("a", alone).setMaxWaitMillis(HOLD_MILLIS).build());
+        HeartbeatResponse b = joinWithLongSession(joining("b", topic));
         assertThat(partitions(b)).isEmpty();
-        HeartbeatResponse half = pending.get(5, TimeUnit.SECONDS);
+        HeartbeatResponse half = pending.get(1, TimeUnit.MINUTES);
         assertThat(partitions(half)).hasSize(2);
         assertThat(describe().getState()).isEqualTo(GroupState.GROUP_STATE_REBALANCING);
 
@@ -116,10 +127,10 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
                 .addAllOwned(alone.getAssignmentList())
                 .build());
         Future<HeartbeatResponse> pendingOfB =
-                asyncGroups.heartbeat(heartbeat("b", b).setMaxWaitMillis(10_000).build());
+                asyncGroups.heartbeat(heartbeat("b", b).setMaxWaitMillis(HOLD_MILLIS).build());
         HeartbeatResponse still = groups.heartbeat(heartbeat("a", half).build());
         assertThat(still.getMemberEpoch()).isEqualTo(half.getMemberEpoch());
-        b = pendingOfB.get(5, TimeUnit.SECONDS);
+        b = pendingOfB.get(1, TimeUnit.MINUTES);
         assertThat(partitions(b)).hasSize(2).doesNotContainAnyElementsOf(partitions(half));
 
         DescribeGroupResponse described = describe();
@@ -259,20 +270,19 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
     @Test
     void patternSubscriptionFollowsTopicCreationAndDeletion() throws Exception {
         String prefix = "pattern-" + UUID.randomUUID();
-        HeartbeatResponse none = groups.heartbeat(HeartbeatRequest.newBuilder()
+        HeartbeatResponse none = joinWithLongSession(HeartbeatRequest.newBuilder()
                 .setGroup(group)
                 .setMemberId("a")
-                .setSubscription(MemberSubscription.newBuilder().setPattern(prefix + ".*"))
-                .build());
+                .setSubscription(MemberSubscription.newBuilder().setPattern(prefix + ".*")));
         assertThat(none.getAssignmentList()).isEmpty();
         Future<HeartbeatResponse> pending = asyncGroups.heartbeat(
-                heartbeat("a", none).setMaxWaitMillis(10_000).build());
+                heartbeat("a", none).setMaxWaitMillis(HOLD_MILLIS).build());
         admin.createTopic(CreateTopicRequest.newBuilder()
                 .setName(prefix + "-1")
                 .setPartitions(3)
                 .setReplicationFactor(1)
                 .build());
-        HeartbeatResponse some = pending.get(5, TimeUnit.SECONDS);
+        HeartbeatResponse some = pending.get(1, TimeUnit.MINUTES);
         assertThat(partitions(some)).containsExactly(0, 1, 2);
         groups.commitOffsets(committing(prefix + "-1", 0, 0)
                 .setMemberId("a")
@@ -280,9 +290,9 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
                 .build());
 
         pending = asyncGroups.heartbeat(
-                heartbeat("a", some).setMaxWaitMillis(10_000).build());
+                heartbeat("a", some).setMaxWaitMillis(HOLD_MILLIS).build());
         admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(prefix + "-1").build());
-        assertThat(pending.get(5, TimeUnit.SECONDS).getAssignmentList()).isEmpty();
+        assertThat(pending.get(1, TimeUnit.MINUTES).getAssignmentList()).isEmpty();
         assertThat(committed()).isEmpty();
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.WorkerSettings;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -81,7 +82,7 @@ class WorkerPoolTest {
             assertThat(workers.offer(record(0, 1))).isTrue();
             assertThat(workers.offer(record(1, 2))).isTrue();
             assertThat(workers.offer(record(0, 3))).isTrue();
-            assertThat(both.await(20, TimeUnit.SECONDS)).isTrue();
+            assertThat(both.await(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
         }
         assertThat(handled).containsExactly(1L, 3L);
         assertThat(done).containsExactly(1L, 3L);
