@@ -22,6 +22,7 @@ import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.testing.Await;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -38,7 +39,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the controller on a real single-node Akka cluster, with a metadata group that commits immediately. */
 class ControllerSingletonTest {
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Await.TIMEOUT;
     private static final Config CONFIG = ConfigFactory.parseString(
                     """
                     akka.actor.provider = cluster
@@ -96,7 +97,7 @@ class ControllerSingletonTest {
         }));
         TestProbe<ControllerReply> replies = KIT.createTestProbe();
         ActorRef<ControllerCommand> controller =
-                replies.awaitAssert(TIMEOUT, () -> singleton.join().local().orElseThrow());
+                Await.untilReturned(() -> singleton.join().local().orElseThrow());
 
         controller.tell(new ControllerCommand.RegisterBroker(
                 Optional.empty(),

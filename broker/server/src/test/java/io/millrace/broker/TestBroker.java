@@ -7,7 +7,6 @@ import io.grpc.Metadata;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
-import io.millrace.node.FreePorts;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.HostPort;
 import io.millrace.node.config.SettingsLoader;
@@ -15,6 +14,8 @@ import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
+import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -29,19 +30,15 @@ import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 
 /** A real broker in this JVM, with gRPC and HTTP on loopback, LevelDB, and logs on disk. */
 public final class TestBroker implements AutoCloseable {
-    private static final long READY_SECONDS_MAX = 60;
-
     /** The super user of a secure broker. */
     public static final String ADMIN = "admin";
 
@@ -65,7 +62,7 @@ public final class TestBroker implements AutoCloseable {
     public static TestBroker startSecure(Path directory, Map<String, String> overrides) throws Exception {
         BrokerSettings settings = secureSettings(directory, overrides);
         TestBroker started = new TestBroker(Broker.start(settings), settings);
-        started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
+        started.broker.whenReady().toCompletableFuture().get(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         return started;
     }
 
@@ -135,7 +132,7 @@ public final class TestBroker implements AutoCloseable {
     public static TestBroker start(Path directory, Map<String, String> overrides) throws Exception {
         BrokerSettings settings = settings(directory, overrides);
         TestBroker started = new TestBroker(Broker.start(settings), settings);
-        started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
+        started.broker.whenReady().toCompletableFuture().get(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         return started;
     }
 
@@ -144,52 +141,21 @@ public final class TestBroker implements AutoCloseable {
     }
 
     /** Waits until the client port and the HTTP port are open. */
-    public void awaitServing() throws Exception {
+    public void awaitServing() {
         HostPort client = settings.clientListener().address();
-        awaitSuccess(() -> {
-            try (Socket socket = new Socket(client.host(), client.port())) {
-                return socket;
-            }
-        });
+        Await.untilNotThrown("the client port is open", IOException.class, () -> new Socket(client.host(), client.port()).close());
         // An open HTTP port is not enough, because EarlyProbes holds it first, and closes it before the server starts.
-        awaitSuccess(() -> http("/alive"));
+        Await.untilNotThrown("the HTTP server responds", IOException.class, () -> http("/alive"));
     }
 
-    private static void awaitSuccess(Callable<?> attempt) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(READY_SECONDS_MAX);
-        while (true) {
-            try {
-                attempt.call();
-                return;
-            } catch (IOException e) {
-                if (System.nanoTime() > deadline) {
-                    throw e;
-                }
-                Thread.onSpinWait();
-            }
-        }
-    }
-
-    public static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {
+    public static BrokerSettings settings(Path directory, Map<String, String> overrides) {
         return settings(Optional.empty(), directory, overrides);
     }
 
-    private static BrokerSettings settings(Optional<Path> file, Path directory, Map<String, String> overrides)
-            throws IOException {
-        List<Integer> ports = FreePorts.find(4);
-        Map<String, String> all = new HashMap<>(Map.of(
-                "millrace.data-dir",
-                directory.toString(),
-                "millrace.cluster.bootstrap-delay",
-                "0",
-                "millrace.cluster.port",
-                ports.get(0).toString(),
-                "millrace.client.port",
-                ports.get(1).toString(),
-                "millrace.http.port",
-                ports.get(2).toString(),
-                "millrace.cluster.replication-port",
-                ports.get(3).toString()));
+    private static BrokerSettings settings(Optional<Path> file, Path directory, Map<String, String> overrides) {
+        // The ports stay reserved, because tests restart a closed broker with the same settings.
+        Map<String, String> all = new ClusterLayout(1).settings(1, directory);
+        all.put("millrace.cluster.bootstrap-delay", "0");
         all.putAll(overrides);
         return SettingsLoader.load(file, Map.of(), all);
     }

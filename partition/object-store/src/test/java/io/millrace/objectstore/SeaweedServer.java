@@ -1,16 +1,14 @@
 package io.millrace.objectstore;
 
+import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * A SeaweedFS process that serves one S3 bucket on loopback, with authentication. While it runs, its credentials are
@@ -51,16 +49,11 @@ public final class SeaweedServer implements AutoCloseable {
                 + " -master.volumeSizeLimitMB=1024 -volume.max=64 -volume.minFreeSpace=0 -filer.localSocket=filer.sock"
                 + " -s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.localSocket=s3.sock";
         List<String> command = new ArrayList<>(List.of(fixed.split(" ", -1)));
-        List<ServerSocket> reserved = new ArrayList<>();
+        Ports ports = Ports.reserve(8);
+        int next = 0;
         for (String service : List.of("s3", "master", "volume", "filer")) {
-            for (String option : List.of(".port=", ".port.grpc=")) {
-                ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                reserved.add(socket);
-                command.add("-" + service + option + socket.getLocalPort());
-            }
-        }
-        for (ServerSocket socket : reserved) {
-            socket.close();
+            command.add("-" + service + ".port=" + ports.get(next++));
+            command.add("-" + service + ".port.grpc=" + ports.get(next++));
         }
         Path log = directory.resolve("weed.log");
         Process process = new ProcessBuilder(command)
@@ -68,27 +61,23 @@ public final class SeaweedServer implements AutoCloseable {
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();
-        SeaweedServer server = new SeaweedServer(process, reserved.get(0).getLocalPort());
+        SeaweedServer server = new SeaweedServer(process, ports.get(0));
         server.awaitBucket(log);
         return server;
     }
 
     /** SeaweedFS creates a bucket when an administrator first writes to it. */
     private void awaitBucket(Path log) throws IOException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(90);
         try (ObjectStore store = ObjectStores.open(url("startup"))) {
-            while (true) {
-                try {
-                    ObjectStores.check(store, "");
-                    return;
-                } catch (IOException e) {
-                    if (!process.isAlive() || System.nanoTime() - deadline > 0) {
-                        close();
-                        throw new IOException("SeaweedFS did not start:\n" + Files.readString(log), e);
-                    }
-                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+            Await.untilNotThrown("the bucket is usable", IOException.class, () -> {
+                if (!process.isAlive()) {
+                    throw new AssertionError("weed has exited");
                 }
-            }
+                ObjectStores.check(store, "");
+            });
+        } catch (AssertionError e) {
+            close();
+            throw new IOException("SeaweedFS did not start:\n" + Files.readString(log), e);
         }
     }
 

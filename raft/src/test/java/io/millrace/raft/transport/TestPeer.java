@@ -1,7 +1,7 @@
 package io.millrace.raft.transport;
 
-import static io.millrace.raft.transport.PeerFixtures.await;
-
+import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -39,7 +39,8 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
     final BlockingQueue<InboundFrame> received = new LinkedBlockingQueue<>();
     final BlockingQueue<Integer> unreachable = new LinkedBlockingQueue<>();
 
-    private final ServerSocket proxy = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    /** The port is reserved, because other peers keep connecting to it after this one has closed. */
+    private final ServerSocket proxy = new ServerSocket(Ports.reserveOne(), 50, InetAddress.getLoopbackAddress());
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final Map<Integer, Integer> bytesPerMilli = new ConcurrentHashMap<>();
@@ -73,13 +74,13 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
 
     /** Connects to a broker, and waits until both ends use the link. */
     void connect(TestPeer other) {
-        await(() -> connections.addPeer(other.id()));
+        Await.until("the peer is added", () -> connections.addPeer(other.id()));
         awaitRoute(other, other);
         other.awaitRoute(this, this);
     }
 
     void awaitRoute(TestPeer to, TestPeer via) {
-        await(() -> connections.routes().values().stream()
+        Await.until("the route exists", () -> connections.routes().values().stream()
                 .anyMatch(route ->
                         route.peer().equals(to.id()) && route.via() == via.id().brokerId()));
     }

@@ -8,6 +8,8 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Inet6Address;
@@ -41,13 +43,7 @@ class HostileEnvironmentTest {
     /** All of these checks share one process, to save time. */
     @Test
     void brokerWorksWithFewDescriptorsLittleMemoryNoLocaleAndNoTempDir() throws Exception {
-        int[] ports = ProcessCluster.freePorts(2);
-        String settings =
-                """
-                millrace { data-dir = "%s/données" }
-                millrace.cluster { port = %d, replication-port = %d }
-                """
-                        .formatted(directory, ports[0], ports[1]);
+        String settings = "millrace.data-dir = \"%s/données\"".formatted(directory);
         String noTemporaryDirectory = "-Djava.io.tmpdir=/dev/null/tmp";
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> settings);
                 MillraceClient client = cluster.client()) {
@@ -66,9 +62,9 @@ class HostileEnvironmentTest {
                     "http.port",
                     portOf(cluster.seeds()),
                     "cluster.port",
-                    ports[0],
+                    cluster.clusterPort(1),
                     "cluster.replication-port",
-                    ports[1]);
+                    cluster.replicationPort(1));
             for (Map.Entry<String, Integer> listener : listeners.entrySet()) {
                 survivesIdleConnections(cluster, client, listener.getKey(), listener.getValue());
             }
@@ -111,14 +107,14 @@ class HostileEnvironmentTest {
         String warning = "millrace." + setting + " has ";
         List<Socket> idle = new ArrayList<>();
         try {
-            long deadline = System.nanoTime() + ProcessCluster.TIMEOUT.toNanos();
+            long deadline = System.nanoTime() + Await.TIMEOUT.toNanos();
             while (idle.size() < IDLE_CONNECTIONS) {
                 assertThat(System.nanoTime() - deadline)
                         .as("%s keeps accepting", setting)
                         .isNegative();
                 connect(port).ifPresent(idle::add);
             }
-            ProcessCluster.await(
+            Await.until(
                     setting + " rejects connections", () -> log(cluster).contains(warning));
 
             client.admin().createTopic(setting, 1, 1); // needs new files
@@ -155,7 +151,7 @@ class HostileEnvironmentTest {
                 CompletableFuture.runAsync(() -> client.admin().createTopic("late", 1, 1));
         Socket notAccepted = new Socket(InetAddress.getLoopbackAddress(), portOf(cluster.seeds()));
         try (notAccepted) {
-            ProcessCluster.await(
+            Await.until(
                     "the broker reports the problem and a replica fails",
                     () -> log(cluster).contains("FILE_DESCRIPTORS_LOW")
                             && log(cluster).contains("Too many open files"));
@@ -198,7 +194,7 @@ class HostileEnvironmentTest {
         assumeTrue(NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)
                 .anyMatch(address -> address instanceof Inet6Address && address.isLoopbackAddress()));
-        int httpPort = ProcessCluster.freePorts(1)[0];
+        int httpPort = Ports.reserveOne();
         try (NameServer dns = new NameServer();
                 ProcessCluster cluster = ProcessCluster.onOneHttpPort(
                         directory,
@@ -237,7 +233,7 @@ class HostileEnvironmentTest {
     }
 
     private static void awaitNoProblem(ProcessCluster cluster, String problem) {
-        ProcessCluster.await(problem + " is resolved", () -> {
+        Await.until(problem + " is resolved", () -> {
             String problems = problems(cluster);
             return !problems.isEmpty() && !problems.contains(problem);
         });

@@ -13,6 +13,8 @@ import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
+import io.millrace.testing.Await;
+import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -83,7 +85,7 @@ class PeerSecurityTest {
         return serve(
                 TlsStores.context(Optional.of(key), Pem.readCertificates(files.caFile()))
                         .getServerSocketFactory()
-                        .createServerSocket(0, 8, InetAddress.getLoopbackAddress()),
+                        .createServerSocket(Ports.reserveOne(), 8, InetAddress.getLoopbackAddress()),
                 claimedId);
     }
 
@@ -137,9 +139,10 @@ class PeerSecurityTest {
         Endpoint peer = serveTls(foreign, 2);
         PeerClient client = assertMismatch(Optional.of(tls), peer, "does not trust its certificate");
         closeAll();
-        while (!client.securityMismatches().isEmpty()) { // The port stays open until its thread has left accept().
+        Await.until("the mismatch is gone", () -> { // The port stays open until its thread has left accept().
             assertThat(client.status(peer, REQUEST).join()).isEmpty();
-        }
+            return client.securityMismatches().isEmpty();
+        });
     }
 
     @Test
