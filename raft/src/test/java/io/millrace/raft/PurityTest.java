@@ -35,17 +35,13 @@ class PurityTest {
 
     /** Pure packages use no actors, threads, clocks or I/O, so that a simulation can replay them from a seed. */
     @ArchTest
-    static final ArchRule purePackagesDependOnlyOnPlainJava = classes()
-            .that(PURE)
-            .should()
-            .onlyDependOnClassesThat(PURE.or(PLAIN_JAVA));
+    static final ArchRule purePackagesDependOnlyOnPlainJava =
+            classes().that(PURE).should().onlyDependOnClassesThat(PURE.or(PLAIN_JAVA));
 
     /** The log stores record batches, but only the owner of a group knows what they belong to. */
     @ArchTest
-    static final ArchRule raftKnowsNoTopics = noClasses()
-            .should()
-            .dependOnClassesThat()
-            .haveNameMatching("io[.]millrace[.].*(Topic|Partition).*");
+    static final ArchRule raftKnowsNoTopics =
+            noClasses().should().dependOnClassesThat().haveNameMatching("io[.]millrace[.].*(Topic|Partition).*");
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =

@@ -91,7 +91,8 @@ class BackgroundWorkTest {
         assertThat(size("b")).isZero();
 
         call(admin, "DeleteAcls", denial(denied, topic));
-        assertThat(awaitResponse(eve, "DescribeRoute", ROUTE, "routed_records: 1")).contains("RUNNING");
+        assertThat(awaitResponse(eve, "DescribeRoute", ROUTE, "routed_records: 1"))
+                .contains("RUNNING");
         call(admin, "CreateAcls", denial(denied, topic));
         call(eve, "DeleteRoute", ROUTE);
     }

@@ -76,7 +76,8 @@ class FairSharesTest {
                 .contains("TOO_MANY_GROUPS", "User:eve has used up its fair share of share_groups");
         succeed(bob, "AlterShareGroup", requests.get(125));
         assertThat(gauge("used", "share_groups")).isEqualTo(126);
-        Await.untilAsserted(() -> assertThat(broker.http("/api/v1/health").body()).contains("User:eve holds 125"));
+        Await.untilAsserted(
+                () -> assertThat(broker.http("/api/v1/health").body()).contains("User:eve holds 125"));
     }
 
     @Test

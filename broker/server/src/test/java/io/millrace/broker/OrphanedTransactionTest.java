@@ -96,7 +96,8 @@ class OrphanedTransactionTest {
                     partition);
 
             // The live transaction is older, so every check that has found an orphan has seen it too.
-            Await.untilAsserted(() -> assertThat(broker.http("/metrics").body()).contains("millrace_transactions_orphaned_total 2.0"));
+            Await.untilAsserted(() ->
+                    assertThat(broker.http("/metrics").body()).contains("millrace_transactions_orphaned_total 2.0"));
             transactions.commitTransaction(
                     EndTransactionRequest.newBuilder().setTransaction(live).build());
 

@@ -112,7 +112,9 @@ class StalledClientsTest {
             for (int i = 0; i < REQUESTS; i++) {
                 connection.send(request);
             }
-            Await.until("a request is rejected", () -> broker.http("/metrics").body().contains("OVERLOADED"));
+            Await.until(
+                    "a request is rejected",
+                    () -> broker.http("/metrics").body().contains("OVERLOADED"));
             assertThat(bufferedBytes(broker)).isLessThan(RESPONSE_MEMORY_BYTES);
             assertThat(read(broker)).isEqualTo(RECORDS);
 
@@ -150,7 +152,9 @@ class StalledClientsTest {
                                 .setRecords(Records.newBuilder().addAllRecords(Collections.nCopies(10, bad))))
                         .build());
             }
-            Await.until("a request is rejected", () -> broker.http("/metrics").body().contains("OVERLOADED"));
+            Await.until(
+                    "a request is rejected",
+                    () -> broker.http("/metrics").body().contains("OVERLOADED"));
             assertThat(bufferedBytes(broker)).isLessThan(RESPONSE_MEMORY_BYTES / 8.0);
             channels.forEach(ManagedChannel::shutdownNow);
             Await.until("the memory is released", () -> bufferedBytes(broker) == 0);

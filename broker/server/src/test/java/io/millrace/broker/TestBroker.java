@@ -143,7 +143,8 @@ public final class TestBroker implements AutoCloseable {
     /** Waits until the client port and the HTTP port are open. */
     public void awaitServing() {
         HostPort client = settings.clientListener().address();
-        Await.untilNotThrown("the client port is open", IOException.class, () -> new Socket(client.host(), client.port()).close());
+        Await.untilNotThrown(
+                "the client port is open", IOException.class, () -> new Socket(client.host(), client.port()).close());
         // An open HTTP port is not enough, because EarlyProbes holds it first, and closes it before the server starts.
         Await.untilNotThrown("the HTTP server responds", IOException.class, () -> http("/alive"));
     }

@@ -74,7 +74,9 @@ class TlsInBrokerTest {
     private static void awaitMetric(String line) throws Exception {
         HttpClient client = broker.httpClient(Optional.of(broker.issueClient("ops")));
         HttpRequest scrape = HttpRequest.newBuilder(broker.httpUri("/metrics")).build();
-        Await.until("the metrics have " + line, () -> client.send(scrape, BodyHandlers.ofString()).body().contains(line));
+        Await.until(
+                "the metrics have " + line,
+                () -> client.send(scrape, BodyHandlers.ofString()).body().contains(line));
     }
 
     @Test

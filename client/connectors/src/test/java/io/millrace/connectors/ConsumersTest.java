@@ -220,8 +220,8 @@ class ConsumersTest extends StreamTestBase {
 
         assertThat(join(running.streamCompletion())).containsExactlyInAnyOrder("1#1", "1#2", "2#1", "2#2");
         join(running.drainAndShutdown());
-        Await.until("the backlog is empty", () ->
-                CLIENT.queueAdmin().describeGroup(group).partitions().stream().allMatch(one -> one.backlog() == 0));
+        Await.until("the backlog is empty", () -> CLIENT.queueAdmin().describeGroup(group).partitions().stream()
+                .allMatch(one -> one.backlog() == 0));
         assertThat(read(input + ".dlq")).containsExactly("x");
     }
 }

@@ -85,11 +85,13 @@ class TopologyTest extends StreamTestBase {
         var first = start(10);
         process(1, "a");
         var second = start(10);
-        Await.until("both members own partitions", () -> CLIENT.admin().describeGroup(group).partitions().stream()
-                        .flatMap(one -> one.memberId().stream())
-                        .distinct()
-                        .count()
-                == 2);
+        Await.until(
+                "both members own partitions",
+                () -> CLIENT.admin().describeGroup(group).partitions().stream()
+                                .flatMap(one -> one.memberId().stream())
+                                .distinct()
+                                .count()
+                        == 2);
         process(2, "b");
         join(second.drainAndShutdown());
         send(3, "c");

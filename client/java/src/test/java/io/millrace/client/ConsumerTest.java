@@ -201,7 +201,9 @@ class ConsumerTest {
         produce(SECOND, numbered(10));
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withPollRecordsMax(4), FIRST, SECOND);
         consumer.seekToBeginning();
-        Await.until("each partition has sent its second fetch", () -> cluster.fetchLog().size() >= 4);
+        Await.until(
+                "each partition has sent its second fetch",
+                () -> cluster.fetchLog().size() >= 4);
         List<ConsumerRecord> first = consumer.poll(TIMEOUT);
         List<ConsumerRecord> second = consumer.poll(TIMEOUT);
         assertThat(first).hasSize(4);
@@ -324,8 +326,10 @@ class ConsumerTest {
         List<Long> handled = new CopyOnWriteArrayList<>();
         consumer.forEach(WorkerSettings.DEFAULT.withQueueRecordsMax(1), record -> {
             if (record.offset() == 0) {
-                Await.until("the consumer has noticed the truncation", () -> cluster.fetchLog().contains("1<orders-0@7")
-                        || Collections.frequency(cluster.fetchLog(), "1<orders-0@3") > 1);
+                Await.until(
+                        "the consumer has noticed the truncation",
+                        () -> cluster.fetchLog().contains("1<orders-0@7")
+                                || Collections.frequency(cluster.fetchLog(), "1<orders-0@3") > 1);
             }
             handled.add(record.offset());
             if (record.offset() == 9) {
@@ -357,7 +361,8 @@ class ConsumerTest {
         produce(FIRST, "a", "b");
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withFetchWaitMax(Duration.ofSeconds(1)), FIRST);
         assertThat(values(consumer, 2)).containsExactly("a", "b");
-        Await.until("a fetch waits at the end of the log", () -> cluster.fetchLog().contains("1<orders-0@2"));
+        Await.until(
+                "a fetch waits at the end of the log", () -> cluster.fetchLog().contains("1<orders-0@2"));
         cluster.deleteTopic("orders");
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(4));
@@ -536,7 +541,9 @@ class ConsumerTest {
                 others.countDown();
             }
         });
-        Await.until("the other records are handled", () -> others.getCount() == 0 && consumer.position(FIRST).isPresent());
+        Await.until(
+                "the other records are handled",
+                () -> others.getCount() == 0 && consumer.position(FIRST).isPresent());
         assertThat(first).isEmpty();
         assertThat(consumer.position(FIRST).orElseThrow()).isLessThanOrEqualTo(1 + 3 + 1);
         release.countDown();
@@ -617,7 +624,9 @@ class ConsumerTest {
             release.await();
             seen.add(record.offset());
         });
-        Await.until("a worker has started", () -> started.getCount() == 0 && consumer.position(FIRST).orElse(0) == 5);
+        Await.until(
+                "a worker has started",
+                () -> started.getCount() == 0 && consumer.position(FIRST).orElse(0) == 5);
         CompletableFuture<Void> closing = CompletableFuture.runAsync(consumer::close);
         assertThat(closing).isNotDone();
         release.countDown();

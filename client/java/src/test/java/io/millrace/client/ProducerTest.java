@@ -345,7 +345,9 @@ class ProducerTest {
         CompletableFuture<RecordMetadata> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(value("orders", "x")));
         // each metadata request times out after 30 s
-        Await.until("2 minutes have passed", () -> fixture.timers.nanoTime() >= Duration.ofMinutes(2).toNanos());
+        Await.until(
+                "2 minutes have passed",
+                () -> fixture.timers.nanoTime() >= Duration.ofMinutes(2).toNanos());
         IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).restart());
 
         assertThat(sent.join().offset()).isZero();

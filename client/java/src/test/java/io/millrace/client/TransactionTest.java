@@ -310,7 +310,9 @@ class TransactionTest {
         pollUntil(consumer, () -> !consumer.assignment().isEmpty());
         GroupMetadata reader = consumer.groupMetadata();
         cluster.groups().expireAll();
-        Await.until("the consumer has rejoined", () -> !consumer.memberId().orElseThrow().equals(reader.memberId()));
+        Await.until(
+                "the consumer has rejoined",
+                () -> !consumer.memberId().orElseThrow().equals(reader.memberId()));
         assertThat(consumer.groupMetadata()).isEqualTo(reader);
         pollUntil(consumer, () -> !consumer.groupMetadata().equals(reader));
 

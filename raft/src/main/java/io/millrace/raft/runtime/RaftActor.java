@@ -295,8 +295,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
      * which would dominate the time until a new group is usable.
      */
     private static boolean isFromCandidate(RaftCommand command) {
-        return command instanceof RaftCommand.Deliver deliver
-                && deliver.message() instanceof PreVoteRequest;
+        return command instanceof RaftCommand.Deliver deliver && deliver.message() instanceof PreVoteRequest;
     }
 
     private Effect<PersistedHardState, PersistedHardState> onOpened(PersistedHardState state, LogWriter.Opened opened) {
@@ -371,9 +370,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                         throw new CompletionException(e);
                     }
                 },
-                actor.getSystem()
-                        .dispatchers()
-                        .lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER)));
+                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER)));
         actor.pipeToSelf(last, (found, failure) -> new ConfigurationRead(replacement, opened, found, failure));
     }
 

@@ -31,8 +31,7 @@ record FrameHeader(int from, int to, int relays, GroupKey group) {
     /** @throws IllegalArgumentException if the frame is too short */
     static FrameHeader read(ByteBuffer frame) {
         if (frame.remaining() < BYTES) {
-            throw new IllegalArgumentException(
-                    "Frame of " + frame.remaining() + " bytes is too short to name a group");
+            throw new IllegalArgumentException("Frame of " + frame.remaining() + " bytes is too short to name a group");
         }
         return new FrameHeader(
                 frame.getInt(),

@@ -2,7 +2,6 @@ package io.millrace.raft.transport;
 
 import io.millrace.raft.routing.GroupKey;
 
-
 /** The part of {@link PeerConnections} that Raft group members use. Thread-safe. */
 public interface PeerTransport {
     /** A transport without any connections. */

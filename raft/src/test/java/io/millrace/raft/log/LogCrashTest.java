@@ -211,11 +211,8 @@ class LogCrashTest {
         byte[] batch = LogFixtures.batch(log.nextOffset(), 1, 0, copy.length, 1);
         System.arraycopy(copy, 0, batch, 61, copy.length);
         int end = (int) log.sizeBytes();
-        log.append(List.of(new Entry(
-                4,
-                1,
-                io.millrace.raft.model.EntryType.DATA,
-                io.millrace.raft.model.Payload.wrap(batch))));
+        log.append(List.of(
+                new Entry(4, 1, io.millrace.raft.model.EntryType.DATA, io.millrace.raft.model.Payload.wrap(batch))));
         storage.flipBit(FIRST, end + 5, 1); // simulates a torn header of entry 4
         storage.kill();
         try (SegmentedLog after = open(storage, ONE_SEGMENT)) {

@@ -221,9 +221,7 @@ class QuiescedMemberTest {
     private <M extends Message> M await(Class<M> type) {
         List<Message> seen = others.fishForMessage(
                 RaftFixtures.TIMEOUT,
-                sent -> type.isInstance(sent)
-                        ? FishingOutcomes.complete()
-                        : FishingOutcomes.continueAndIgnore());
+                sent -> type.isInstance(sent) ? FishingOutcomes.complete() : FishingOutcomes.continueAndIgnore());
         return type.cast(seen.get(0));
     }
 

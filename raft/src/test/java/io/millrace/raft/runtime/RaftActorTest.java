@@ -264,9 +264,8 @@ class RaftActorTest {
             requestVote(SECOND, term);
             nextResponse();
         }
-        Await.untilAsserted(() -> assertThat(
-                        JOURNAL.persistedInStorage(journalId).size())
-                .isLessThan((int) terms));
+        Await.untilAsserted(
+                () -> assertThat(JOURNAL.persistedInStorage(journalId).size()).isLessThan((int) terms));
         SnapshotTestKit.create(KIT.system()).failNextRead(journalId);
         restart();
         assertThat(status().hardState()).isEqualTo(new HardState(terms, Optional.of(SECOND)));

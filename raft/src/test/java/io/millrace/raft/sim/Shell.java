@@ -521,7 +521,11 @@ final class Shell implements SimulatedLogWriter.Listener {
             return;
         }
         truncatingPrefix = true;
-        log.buildSnapshot(position, Configuration.bootstrap(world.bootstrapMembership()), world.stateMachines.get(), this::readFiles)
+        log.buildSnapshot(
+                        position,
+                        Configuration.bootstrap(world.bootstrapMembership()),
+                        world.stateMachines.get(),
+                        this::readFiles)
                 .whenComplete((snapshot, failure) -> {
                     if (failure != null) {
                         onReadFailure(failure);

@@ -372,8 +372,7 @@ final class SimulatedPartition {
                 long from = Math.max(scanOffset, log.startOffset());
                 whenRead(log.readFromOffset(from, offsets.commitIndex(), READ_BYTES_MAX), entries -> {
                     completeFetch(from, entries);
-                    scanOffset = LogSlice.from(entries, from, READ_BYTES_MAX)
-                            .nextOffset();
+                    scanOffset = LogSlice.from(entries, from, READ_BYTES_MAX).nextOffset();
                     scanning = false;
                 });
             });

@@ -41,8 +41,8 @@ public final class ViolationSearch {
 
     static @Nullable Property violatedProperty(ShellBehavior behavior, Set<Property> unchecked, long seed, long steps) {
         try {
-            SimulatedCluster cluster = new SimulatedCluster(
-                    Scenario.ofSeed(seed), behavior, unchecked, HashingStateMachine::new);
+            SimulatedCluster cluster =
+                    new SimulatedCluster(Scenario.ofSeed(seed), behavior, unchecked, HashingStateMachine::new);
             cluster.run(steps);
             cluster.heal();
             return null;

@@ -248,7 +248,8 @@ class PeerConnectionsTest {
         sender.connect(receiver);
         long epoch = sender.routeTo(2).epoch();
         receiver.closeInboundConnections();
-        Await.until("the route has a new epoch", () -> sender.connections.routes().values().stream().anyMatch(route -> route.epoch() > epoch));
+        Await.until("the route has a new epoch", () -> sender.connections.routes().values().stream()
+                .anyMatch(route -> route.epoch() > epoch));
         assertThat(sender.send(2, new byte[] {3})).isTrue();
         assertThat(receiver.received.take().bytes()).isEqualTo(ByteBuffer.wrap(new byte[] {3}));
     }
@@ -333,7 +334,9 @@ class PeerConnectionsTest {
                 .as("the metadata group has its own limit")
                 .isTrue();
 
-        Await.until("the frame arrives or the sender is unreachable", () -> !receiver.received.isEmpty() || !receiver.unreachable.isEmpty());
+        Await.until(
+                "the frame arrives or the sender is unreachable",
+                () -> !receiver.received.isEmpty() || !receiver.unreachable.isEmpty());
         assertThat(open).allSatisfy(peer -> assertThat(peer.unreachable).isEmpty());
     }
 }

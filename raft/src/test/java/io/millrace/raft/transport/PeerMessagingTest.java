@@ -55,8 +55,7 @@ class PeerMessagingTest {
             system = ActorSystem.create(
                     Behaviors.empty(),
                     "millrace",
-                    ActorSystemSetup.create(
-                            BootstrapSetup.create(CONFIG), PeerMessaging.setup(peer.connections)));
+                    ActorSystemSetup.create(BootstrapSetup.create(CONFIG), PeerMessaging.setup(peer.connections)));
             messaging = PeerMessaging.of(system);
             messaging.register("inbox", Object.class, inbox::add);
             messaging.onPossibleLoss(losses::add);
@@ -103,8 +102,7 @@ class PeerMessagingTest {
         var request = new Request(1, probe.getRef());
         inboxOfTwo.tell(request);
         inboxOfTwo.tell(request);
-        inboxOfTwo.tell(new Request(
-                1, TestProbe.<Reply>create(one.system).getRef()));
+        inboxOfTwo.tell(new Request(1, TestProbe.<Reply>create(one.system).getRef()));
         ActorRef<Reply> remote = nextReplyTo();
         assertThat(nextReplyTo()).isEqualTo(remote).hasSameHashCodeAs(remote);
         assertThat(nextReplyTo()).isNotEqualTo(remote);
@@ -119,8 +117,8 @@ class PeerMessagingTest {
 
     @Test
     void askCompletesWithTheResponse() throws Exception {
-        CompletionStage<Reply> response = one.messaging.ask(
-                inboxOfTwo, replyTo -> new Request(1, replyTo), RaftFixtures.TIMEOUT);
+        CompletionStage<Reply> response =
+                one.messaging.ask(inboxOfTwo, replyTo -> new Request(1, replyTo), RaftFixtures.TIMEOUT);
         nextReplyTo().tell(new Reply(1));
         assertThat(response.toCompletableFuture().get()).isEqualTo(new Reply(1));
     }

@@ -153,7 +153,9 @@ class SecurePeerConnectionsTest {
                     assertThat(isAcceptedAsBroker1(impostor)).isFalse();
                 }
             }
-            Await.until("all impostors are rejected", () -> receiver.connections.rejections().connections() == impostors.size());
+            Await.until(
+                    "all impostors are rejected",
+                    () -> receiver.connections.rejections().connections() == impostors.size());
 
             write(member, new FrameHeader(1, 2, 0, GROUP), 5);
             assertThat(receiver.received.take().bytes().remaining())
@@ -167,7 +169,9 @@ class SecurePeerConnectionsTest {
         TestPeer sender = open(1, TestTls.ofBroker(1));
         TestPeer receiver = open(2, TestTls.ofBroker(3));
         sender.connections.addPeer(receiver.id());
-        Await.until("two connections are rejected", () -> sender.connections.rejections().connections() >= 2);
+        Await.until(
+                "two connections are rejected",
+                () -> sender.connections.rejections().connections() >= 2);
         assertThat(sender.send(2)).isFalse();
         assertThat(receiver.connections.routes()).isEmpty();
     }

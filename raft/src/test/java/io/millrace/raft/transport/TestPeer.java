@@ -41,6 +41,7 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
 
     /** The port is reserved, because other peers keep connecting to it after this one has closed. */
     private final ServerSocket proxy = new ServerSocket(Ports.reserveOne(), 50, InetAddress.getLoopbackAddress());
+
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final Map<Integer, Integer> bytesPerMilli = new ConcurrentHashMap<>();

@@ -158,8 +158,7 @@ class FileRoundTripTest {
                 .redirectOutput(to.toFile())
                 .redirectError(report.toFile())
                 .start();
-        assertThat(consume.waitFor(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
-                .isTrue();
+        assertThat(consume.waitFor(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
         assertThat(consume.exitValue()).as(ProcessCluster.tail(report)).isZero();
         return to;
     }

@@ -108,7 +108,8 @@ class GroupFailoverTest {
             var latest = new AtomicReference<>(b);
             b = Await.until(
                     "b has its partitions",
-                    () -> latest.updateAndGet(last -> successor.heartbeat(heartbeat("b", last).build())),
+                    () -> latest.updateAndGet(
+                            last -> successor.heartbeat(heartbeat("b", last).build())),
                     response -> partitions(response).size() >= 3);
             List<Integer> all = new ArrayList<>(partitions(half));
             all.addAll(partitions(b));

@@ -114,8 +114,7 @@ class HostileEnvironmentTest {
                         .isNegative();
                 connect(port).ifPresent(idle::add);
             }
-            Await.until(
-                    setting + " rejects connections", () -> log(cluster).contains(warning));
+            Await.until(setting + " rejects connections", () -> log(cluster).contains(warning));
 
             client.admin().createTopic(setting, 1, 1); // needs new files
             produce(client, setting).join();

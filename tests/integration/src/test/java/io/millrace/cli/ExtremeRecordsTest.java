@@ -169,7 +169,9 @@ class ExtremeRecordsTest {
                                 .noneMatch(
                                         later -> later.offset() > it.offset() && Objects.equals(it.key(), later.key())))
                 .toList();
-        Await.until("the log is compacted", () -> read(source, "compacted", all.size()).size() <= latest.size());
+        Await.until(
+                "the log is compacted",
+                () -> read(source, "compacted", all.size()).size() <= latest.size());
         assertSame("compaction", read(source, "compacted", all.size()), latest);
     }
 

@@ -107,7 +107,10 @@ class StalledWritesTest {
 
     private String awaitHealth(Predicate<String> condition) {
         var brokers = client.admin().describeCluster().brokers();
-        return Await.until("the health is as expected", () -> client.admin().describeHealth(brokers).toString(), condition);
+        return Await.until(
+                "the health is as expected",
+                () -> client.admin().describeHealth(brokers).toString(),
+                condition);
     }
 
     private List<String> firstTwo(String topic) {

@@ -52,7 +52,8 @@ class CompactedTopicClientTest {
             PartitionReader reader = client.reader(TOPIC, 0);
             FetchedRecords fetched = Await.until(
                     "the log is compacted",
-                    () -> reader.fetch(0, new FetchOptions(1 << 20, 1, Duration.ZERO)).join(),
+                    () -> reader.fetch(0, new FetchOptions(1 << 20, 1, Duration.ZERO))
+                            .join(),
                     seen -> seen.nextOffset() >= END && seen.records().size() <= 2);
             assertThat(fetched.records()).extracting(StoredRecord::offset).containsExactly(1L, 3L);
             assertThat(LongStream.range(0, END))

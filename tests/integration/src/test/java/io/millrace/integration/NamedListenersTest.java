@@ -126,7 +126,9 @@ class NamedListenersTest {
 
     @BeforeEach
     void awaitLeaders() throws Exception {
-        Await.until("all partitions have leaders", () -> metadata("open", 12).errorCounts().keySet().equals(Set.of(Errors.NONE)));
+        Await.until(
+                "all partitions have leaders",
+                () -> metadata("open", 12).errorCounts().keySet().equals(Set.of(Errors.NONE)));
     }
 
     @AfterAll
@@ -262,7 +264,8 @@ class NamedListenersTest {
         restarted.whenReady().toCompletableFuture().join();
         String address = "localhost:" + port("late", 2);
 
-        Await.until("the new listener is advertised", () -> cli("cluster -b " + address).matches("(?s).*2 +late +" + address + " +SASL_PLAINTEXT.*"));
+        Await.until("the new listener is advertised", () -> cli("cluster -b " + address)
+                .matches("(?s).*2 +late +" + address + " +SASL_PLAINTEXT.*"));
         assertThat(cli("broker list -b " + address)).containsPattern("1 +- +up").contains(address);
         try (Admin admin = Admin.create(kafka("sasl"))) {
             var broker = new ConfigResource(ConfigResource.Type.BROKER, "2");

@@ -199,7 +199,9 @@ class SchemaRecordsTest {
                     .forEach(partition -> replicas.put(new TopicPartition(topic, partition), List.of(1, 2, 3)));
         }
         client.admin().reassignPartitions(replicas, false);
-        Await.until("the reassignment is complete", () -> client.admin().listReassignments().isEmpty());
+        Await.until(
+                "the reassignment is complete",
+                () -> client.admin().listReassignments().isEmpty());
         try (Producer producer = client.newProducer();
                 QueueConsumer queue = client.queue("workers", "source")) {
             producer.sendSync(cached);
@@ -209,7 +211,9 @@ class SchemaRecordsTest {
             fillSource(producer, id);
             var fetch = CompletableFuture.supplyAsync(() -> first("source", FILTER), task -> new Thread(task).start());
             assertThat(queue.receive(1, Duration.ofMillis(100))).isEmpty();
-            Await.until("the route reports the outage", () -> client.routes().describe("route").toString().contains("schema registry"));
+            Await.until(
+                    "the route reports the outage",
+                    () -> client.routes().describe("route").toString().contains("schema registry"));
             var write = producer.send(uncached);
             producer.sendSync(cached);
             assertThat(unknown).isNotDone();

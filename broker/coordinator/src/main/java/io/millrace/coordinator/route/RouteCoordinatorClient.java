@@ -46,7 +46,8 @@ public final class RouteCoordinatorClient {
             String name, Definition route, int sourcePartitions, boolean fromBeginning, long deadlineMillis) {
         if (sourcePartitions > RouteStateMachine.SOURCE_PARTITIONS_MAX) {
             return CompletableFuture.failedFuture(
-                    new RequestError.PolicyViolation(RouteStateMachine.tooManyPartitions(sourcePartitions)).asException());
+                    new RequestError.PolicyViolation(RouteStateMachine.tooManyPartitions(sourcePartitions))
+                            .asException());
         }
         PartitionRequest lookup = new PartitionRequest.Offsets(OptionalLong.empty(), ReadMode.LEADER);
         var create = CompletableFuture.completedFuture(

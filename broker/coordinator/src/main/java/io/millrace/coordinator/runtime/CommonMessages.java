@@ -93,7 +93,8 @@ public final class CommonMessages {
         try {
             return ERRORS.readValue(error.getCbor().toByteArray(), ApiError.class);
         } catch (IOException e) {
-            return new RequestError.CoordinatorUnavailable("the coordinator's error is unknown to this broker's version");
+            return new RequestError.CoordinatorUnavailable(
+                    "the coordinator's error is unknown to this broker's version");
         }
     }
 

@@ -177,8 +177,8 @@ public final class PayloadStore {
     private PartitionTarget target(int partition) {
         TopicMetadata topic = metadata.get()
                 .topic(TopicName.SCHEDULER_PAYLOADS)
-                .orElseThrow(
-                        () -> new RequestError.CoordinatorUnavailable("the payload topic is being created").asException());
+                .orElseThrow(() ->
+                        new RequestError.CoordinatorUnavailable("the payload topic is being created").asException());
         return new PartitionTarget(topic.name(), topic.id(), partition);
     }
 

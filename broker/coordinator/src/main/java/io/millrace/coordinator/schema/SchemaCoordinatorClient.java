@@ -105,7 +105,8 @@ public final class SchemaCoordinatorClient implements SchemaSource {
                         .mapToLong(ResolvedSchema::getSerializedSize)
                         .sum()
                 > RESOLVED_BYTES_MAX) {
-            throw new RequestError.Overloaded("one request uses too many large schemas", RESOLVED_BYTES_MAX).asException();
+            throw new RequestError.Overloaded("one request uses too many large schemas", RESOLVED_BYTES_MAX)
+                    .asException();
         }
         return resolveSome(ids, deadlineMillis).thenCompose(entries -> {
             for (int i = 0; i < entries.size(); i++) {

@@ -48,7 +48,8 @@ public final class SchemaResolver {
     private static final int LOADS_MAX = 2;
 
     private static final int ENTRY_BYTES = 128;
-    private static final ApiError OVERLOADED = new RequestError.Overloaded("too many requests are waiting for schemas", 0);
+    private static final ApiError OVERLOADED =
+            new RequestError.Overloaded("too many requests are waiting for schemas", 0);
 
     private final SchemaSource source;
     private final Executor threads;

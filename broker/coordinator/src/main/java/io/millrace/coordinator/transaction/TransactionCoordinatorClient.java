@@ -89,7 +89,8 @@ public final class TransactionCoordinatorClient {
         if (timeoutMillis < 1 || timeoutMillis > maxTimeoutMillis) {
             String problem = "is " + timeoutMillis + ", but must be between 1 and " + maxTimeoutMillis
                     + " (millrace.transactions.max-timeout)";
-            return CompletableFuture.failedFuture(new RequestError.InvalidRequest("timeout_millis", problem).asException());
+            return CompletableFuture.failedFuture(
+                    new RequestError.InvalidRequest("timeout_millis", problem).asException());
         }
         var init = TransactionCommand.Init.newBuilder().setTimeoutMillis(timeoutMillis);
         previous.map(ProducerIdentity::toMessage).ifPresent(init::setPrevious);
@@ -178,7 +179,8 @@ public final class TransactionCoordinatorClient {
     private CompletionStage<TransactionReply.Described> sendToExisting(
             TransactionCommand.Builder command, CommandKind kind, long deadlineMillis) {
         return coordinators.topic().isEmpty()
-                ? CompletableFuture.failedFuture(new TransactionError.UnknownTransactionalId(command.getId()).asException())
+                ? CompletableFuture.failedFuture(
+                        new TransactionError.UnknownTransactionalId(command.getId()).asException())
                 : send(command, kind, TypeCase.DESCRIBED, deadlineMillis).thenApply(TransactionReply::getDescribed);
     }
 

@@ -113,7 +113,8 @@ public final class InternalProducer {
             return CompletableFuture.completedFuture(WriteResult.TOPIC_DELETED);
         } else if (leaders.readyLeaderOf(partition).isEmpty()) {
             // Waiting for a leader would hold memory and slots that the writes to other partitions need.
-            throw new PartitionError.NoLeader(topic.name(), partition.partition(), OptionalInt.empty(), Optional.empty())
+            throw new PartitionError.NoLeader(
+                            topic.name(), partition.partition(), OptionalInt.empty(), Optional.empty())
                     .asException();
         }
         TopicSettings settings = TopicSettings.of(topic.settings());

@@ -43,8 +43,8 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the runtime with a tiny state machine, a probe as its partition, and a manual clock. */
 class CoordinatorActorTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(ManualTime.config()
-            .withFallback(ConfigFactory.parseString("akka.actor.provider = local")));
+    private static final ActorTestKit KIT = ActorTestKit.create(
+            ManualTime.config().withFallback(ConfigFactory.parseString("akka.actor.provider = local")));
     private static final ManualTime TIME = ManualTime.get(KIT.system());
     private static final KeyValueCoordinator TYPE = new KeyValueCoordinator();
     private static final long TERM = 7;

@@ -27,7 +27,8 @@ import org.junit.jupiter.api.Test;
 
 /** Tests which topics need a marker. */
 class MarkerWriterTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
+    private static final ActorTestKit KIT =
+            ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
     private static final PartitionKey PARTITION = new PartitionKey(5, 0);
     private static final TransactionMarker MARKER = new TransactionMarker(7, (short) 1, 1, true);
 

@@ -113,8 +113,9 @@ public final class Capacity {
                 : check(
                         owner,
                         amount,
-                        new RequestError.PolicyViolation("the request needs " + amount + " more " + name + ", but " + used()
-                                + " of " + limit.getAsLong() + " are in use; delete what is no longer needed"));
+                        new RequestError.PolicyViolation(
+                                "the request needs " + amount + " more " + name + ", but " + used() + " of "
+                                        + limit.getAsLong() + " are in use; delete what is no longer needed"));
     }
 
     public synchronized long used() {

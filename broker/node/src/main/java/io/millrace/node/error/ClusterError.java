@@ -27,7 +27,8 @@ public sealed interface ClusterError extends ApiError {
      * @param cause one of the causes that concern the transfer target
      */
     @SerialName("leader-not-transferred")
-    record LeaderNotTransferred(String topic, int partition, int broker, TransferFailure cause) implements ClusterError {
+    record LeaderNotTransferred(String topic, int partition, int broker, TransferFailure cause)
+            implements ClusterError {
         public boolean alreadyLeader() {
             return cause == TransferFailure.ALREADY_LEADER;
         }

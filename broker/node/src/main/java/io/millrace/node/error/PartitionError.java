@@ -12,7 +12,8 @@ import java.util.OptionalInt;
 /** A reason why a partition cannot serve a read or a write. */
 public sealed interface PartitionError extends ApiError {
     @SerialName("offset-out-of-range")
-    record OffsetOutOfRange(String topic, int partition, long offset, long earliest, long latest) implements PartitionError {
+    record OffsetOutOfRange(String topic, int partition, long offset, long earliest, long latest)
+            implements PartitionError {
         @Override
         public ErrorDescription describe() {
             return error(

@@ -255,7 +255,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         } else if (reply instanceof PartitionReply.RemoteReadFailed failed && failed.damaged()) {
             fail(request, new PartitionError.RemoteObjectDamaged(target.topic(), target.partition(), failed.problem()));
         } else if (reply instanceof PartitionReply.RemoteReadFailed failed) {
-            fail(request, new PartitionError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
+            fail(
+                    request,
+                    new PartitionError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
         } else if (reply instanceof PartitionReply.DiskFull) {
             fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));
         } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {

@@ -25,7 +25,8 @@ final class SequenceErrors {
                     batch.baseSequence(),
                     outOfOrder.expectedSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
-            return new RecordError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
+            return new RecordError.DuplicateTooOld(
+                    target.topic(), target.partition(), producerId, batch.baseSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.TransactionEnded) {
             return new TransactionError.InvalidTransactionState(
                     "",

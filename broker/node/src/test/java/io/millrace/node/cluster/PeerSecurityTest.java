@@ -139,10 +139,12 @@ class PeerSecurityTest {
         Endpoint peer = serveTls(foreign, 2);
         PeerClient client = assertMismatch(Optional.of(tls), peer, "does not trust its certificate");
         closeAll();
-        Await.until("the mismatch is gone", () -> { // The port stays open until its thread has left accept().
-            assertThat(client.status(peer, REQUEST).join()).isEmpty();
-            return client.securityMismatches().isEmpty();
-        });
+        Await.until(
+                "the mismatch is gone",
+                () -> { // The port stays open until its thread has left accept().
+                    assertThat(client.status(peer, REQUEST).join()).isEmpty();
+                    return client.securityMismatches().isEmpty();
+                });
     }
 
     @Test

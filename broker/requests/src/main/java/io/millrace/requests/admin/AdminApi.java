@@ -203,7 +203,8 @@ public final class AdminApi {
     private static void refuseRestoreSource(Map<String, String> requested) {
         String name = TopicSettingValue.RESTORE_SOURCE;
         if (requested.containsKey(name)) {
-            throw new RequestError.InvalidRequest("settings", name + " is set only by 'millrace topic restore'. Omit it")
+            throw new RequestError.InvalidRequest(
+                            "settings", name + " is set only by 'millrace topic restore'. Omit it")
                     .asException();
         }
     }
@@ -410,7 +411,8 @@ public final class AdminApi {
         Resource resource = Resource.topic(topic.name());
         if (!access.allows(context, Operation.DESCRIBE, resource)) {
             var unused = access.deny(context, Operation.DESCRIBE, resource);
-            throw new SecurityError.NotAuthorized(Operation.DESCRIBE.name(), Resource.Type.TOPIC.name(), "").asException();
+            throw new SecurityError.NotAuthorized(Operation.DESCRIBE.name(), Resource.Type.TOPIC.name(), "")
+                    .asException();
         }
         return access.change(context, Operation.DELETE, resource, "delete-topic", Map.of(), () -> {
             requireDeletable(topic.name());

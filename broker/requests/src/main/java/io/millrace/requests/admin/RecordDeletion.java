@@ -48,7 +48,8 @@ public final class RecordDeletion {
 
     private CompletionStage<DeleteRecordsResponse> delete(DeleteRecordsRequest request, RequestContext context) {
         if (TopicName.isInternal(request.getTopic())) {
-            throw new RequestError.InvalidRequest("topic", "records cannot be deleted from internal topics").asException();
+            throw new RequestError.InvalidRequest("topic", "records cannot be deleted from internal topics")
+                    .asException();
         }
         TopicMetadata topic = topics.topic(request.getTopic());
         PartitionTarget target = topics.partition(topic, request.getPartition());

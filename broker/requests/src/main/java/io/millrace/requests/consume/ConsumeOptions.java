@@ -40,7 +40,8 @@ record ConsumeOptions(
         } else if (request.getStart() == SubscribePartition.End.UNRECOGNIZED) {
             throw new RequestError.InvalidRequest("start", "must be EARLIEST or LATEST").asException();
         } else if (request.getIsolation() == Isolation.UNRECOGNIZED) {
-            throw new RequestError.InvalidRequest("isolation", "must be READ_COMMITTED or READ_UNCOMMITTED").asException();
+            throw new RequestError.InvalidRequest("isolation", "must be READ_COMMITTED or READ_UNCOMMITTED")
+                    .asException();
         }
         RecordFilter.checkLength(request.getFilter()); // the first fetch compiles it
         int records = inRange(

@@ -240,6 +240,7 @@ final class MultiPartitionFetch {
                 : new Outcome(
                         spec,
                         null,
-                        new PartitionError.NoLeader(spec.topic(), spec.partition(), OptionalInt.empty(), Optional.empty()));
+                        new PartitionError.NoLeader(
+                                spec.topic(), spec.partition(), OptionalInt.empty(), Optional.empty()));
     }
 }

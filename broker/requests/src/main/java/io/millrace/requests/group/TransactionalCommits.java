@@ -79,7 +79,8 @@ public final class TransactionalCommits {
                         return transactions
                                 .verify(id, producer, group, deadline)
                                 .thenApply(next -> {
-                                    throw new TransactionError.InvalidTransactionState(id, ended.problem()).asException();
+                                    throw new TransactionError.InvalidTransactionState(id, ended.problem())
+                                            .asException();
                                 });
                     }
                     return CompletableFuture.failedFuture(thrown);

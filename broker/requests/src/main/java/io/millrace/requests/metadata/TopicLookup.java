@@ -71,7 +71,8 @@ public final class TopicLookup {
      */
     public TopicMetadata readableTopic(String name) {
         if (name.equals(TopicName.SCHEDULER_PAYLOADS)) {
-            throw new RequestError.InvalidRequest("topic", "clients cannot read the internal topic " + name).asException();
+            throw new RequestError.InvalidRequest("topic", "clients cannot read the internal topic " + name)
+                    .asException();
         }
         return topic(name);
     }

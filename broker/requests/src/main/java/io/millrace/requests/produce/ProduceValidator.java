@@ -300,7 +300,8 @@ public final class ProduceValidator {
         if (bytes.size() > requestBytesMax) {
             throw new RecordError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
         } else if (settings.deduplication().isPresent()) {
-            throw new RequestError.InvalidRequest("preserve_offsets", "needs a topic without deduplication").asException();
+            throw new RequestError.InvalidRequest("preserve_offsets", "needs a topic without deduplication")
+                    .asException();
         }
         try {
             int recordCount = checkImported(bytes, request, trusted);

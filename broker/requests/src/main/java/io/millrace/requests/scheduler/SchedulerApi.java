@@ -330,7 +330,8 @@ public final class SchedulerApi {
         action.accept(command, id);
         return schedulers.find(topic, command, timeouts.timeoutMillis(caller)).thenApply(found -> {
             if (found.getEntriesList().isEmpty()) {
-                throw new DeliveryError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString()).asException();
+                throw new DeliveryError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString())
+                        .asException();
             }
             return found.getEntries(0);
         });

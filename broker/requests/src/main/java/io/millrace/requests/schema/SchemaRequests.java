@@ -100,7 +100,8 @@ final class SchemaRequests {
         if (token.matches()) {
             command.setAfterVersion((int) Long.parseLong(token.group(1))).setAfterSubject(token.group(2));
         } else if (!request.getPageToken().isEmpty()) {
-            throw new RequestError.InvalidRequest("page_token", "must be the token of an earlier response").asException();
+            throw new RequestError.InvalidRequest("page_token", "must be the token of an earlier response")
+                    .asException();
         }
         return command;
     }

@@ -377,7 +377,9 @@ public final class SecurityApi {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         requireEnabled();
         var response = ListRevokedCertificatesResponse.newBuilder();
-        metadata.get().revoked().forEach(certificate -> response.addCertificates(CertificateConversions.toProto(certificate)));
+        metadata.get()
+                .revoked()
+                .forEach(certificate -> response.addCertificates(CertificateConversions.toProto(certificate)));
         return CompletableFuture.completedFuture(response.build());
     }
 

@@ -147,7 +147,8 @@ final class Acquisition {
     /** Checks the caller's rights again, and charges the records to its memory and quota. */
     private void admit(List<MessageReader.Outcome> records) {
         if (records.stream().allMatch(MessageReader.Missing.UNREAD::equals)) {
-            throw new RequestError.RequestTimedOut().asException(); // no partition could be read, so the caller must pause
+            throw new RequestError.RequestTimedOut()
+                    .asException(); // no partition could be read, so the caller must pause
         }
         // A right may have been revoked while the request waited.
         backend.access().require(caller, Operation.READ, Resource.group(member.group()));

@@ -130,9 +130,9 @@ public final class ShareBackupApi {
     private String nameOf(long topicId) {
         return backend.topics()
                 .topicWithId(topicId)
-                .orElseThrow(
-                        () -> new RequestError.CoordinatorUnavailable("a topic of the group is being created or deleted")
-                                .asException())
+                .orElseThrow(() -> new RequestError.CoordinatorUnavailable(
+                                "a topic of the group is being created or deleted")
+                        .asException())
                 .name();
     }
 

@@ -274,7 +274,8 @@ public final class TransactionApi {
             if (denied.containsKey(topic)) {
                 errors.put(partition, denied.get(topic));
             } else if (TopicName.isInternal(topic)) {
-                errors.put(partition, new TopicError.InvalidTopicName(topic, "clients cannot write to internal topics"));
+                errors.put(
+                        partition, new TopicError.InvalidTopicName(topic, "clients cannot write to internal topics"));
             } else {
                 try {
                     keys.add(target(topic, partition.partition()).key());

@@ -46,7 +46,8 @@ class ConsumeSessionTest {
     private static final int SESSION_MILLIS = 30_000;
     private static final long RETRY = Backoff.ELECTION.delayMillis();
     private static final ApiError UNAVAILABLE = new RequestError.CoordinatorUnavailable("failover");
-    private static final ApiError NO_LEADER = new PartitionError.NoLeader("t", 0, OptionalInt.empty(), Optional.empty());
+    private static final ApiError NO_LEADER =
+            new PartitionError.NoLeader("t", 0, OptionalInt.empty(), Optional.empty());
 
     /** A request that the test has yet to respond to. */
     private final class Call<Q extends Message, R> {

@@ -98,7 +98,8 @@ class ThrottledWriteTest {
 
     @Test
     void batchThatOvertookItsPredecessorIsNotCharged() {
-        outcome = CompletableFuture.failedFuture(new RecordError.OutOfOrderSequence("orders", 0, 1, 5, 0).asException());
+        outcome =
+                CompletableFuture.failedFuture(new RecordError.OutOfOrderSequence("orders", 0, 1, 5, 0).asException());
 
         var unused = List.of(produce(5_000), produce(5_000), produce(5_000));
 

@@ -117,7 +117,8 @@ class TransactionNumbersTest {
     void failedLookupIsRetriableAndIsNotCached() {
         var result = write(0, 0);
         lookups.get(0)
-                .completeExceptionally(new RequestError.OutcomeUnknown("t", OptionalInt.empty(), "failover").asException());
+                .completeExceptionally(
+                        new RequestError.OutcomeUnknown("t", OptionalInt.empty(), "failover").asException());
 
         assertThat(errorOf(result)).isInstanceOf(RequestError.CoordinatorUnavailable.class);
         assertThat(sent).isEmpty();

@@ -79,7 +79,8 @@ class BrokerConfigTest extends SingleBrokerTestBase {
     }
 
     private static void awaitCapacity(int percent) {
-        Await.untilAsserted(() -> assertThat(broker.http("/api/v1/brokers").body()).contains("\"capacityPercent\" : " + percent));
+        Await.untilAsserted(
+                () -> assertThat(broker.http("/api/v1/brokers").body()).contains("\"capacityPercent\" : " + percent));
     }
 
     @Test

@@ -124,7 +124,9 @@ class ConsumeStreamTest extends SingleBrokerTestBase {
     }
 
     private static void awaitMetric(String line) {
-        Await.until("the metrics have " + line, () -> broker.http("/metrics").body().lines().anyMatch(found -> found.matches(line)));
+        Await.until(
+                "the metrics have " + line,
+                () -> broker.http("/metrics").body().lines().anyMatch(found -> found.matches(line)));
     }
 
     @Test

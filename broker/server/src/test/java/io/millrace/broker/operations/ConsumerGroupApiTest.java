@@ -126,8 +126,8 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
                 .clearOwned()
                 .addAllOwned(alone.getAssignmentList())
                 .build());
-        Future<HeartbeatResponse> pendingOfB =
-                asyncGroups.heartbeat(heartbeat("b", b).setMaxWaitMillis(HOLD_MILLIS).build());
+        Future<HeartbeatResponse> pendingOfB = asyncGroups.heartbeat(
+                heartbeat("b", b).setMaxWaitMillis(HOLD_MILLIS).build());
         HeartbeatResponse still = groups.heartbeat(heartbeat("a", half).build());
         assertThat(still.getMemberEpoch()).isEqualTo(half.getMemberEpoch());
         b = pendingOfB.get(1, TimeUnit.MINUTES);

@@ -91,7 +91,8 @@ class RetentionInBrokerTest {
     }
 
     private static void awaitEarliest(MessageServiceBlockingStub messages, String topic, long expected) {
-        Await.until("the log starts at " + expected, () -> offsets(messages, topic).getEarliest() >= expected);
+        Await.until(
+                "the log starts at " + expected, () -> offsets(messages, topic).getEarliest() >= expected);
         assertThat(offsets(messages, topic).getEarliest()).isEqualTo(expected);
     }
 }

@@ -170,7 +170,8 @@ class RouteApiTest extends SingleBrokerTestBase {
         assertThat(broker.http("/metrics").body())
                 .containsPattern("millrace_route_records_total.outcome=.routed.. [1-9]");
         admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(target).build());
-        assertThat(awaitRoute(it -> it.getState() == Route.State.FAILED).getError()).contains("target topic was deleted");
+        assertThat(awaitRoute(it -> it.getState() == Route.State.FAILED).getError())
+                .contains("target topic was deleted");
     }
 
     @Test

@@ -433,6 +433,7 @@ class CommittedReadsTest {
     }
 
     private void awaitHighWatermark(ReplicaGroup group, int broker, long offset) {
-        Await.untilAsserted(() -> assertThat(group.status(broker).highWatermark()).isEqualTo(offset));
+        Await.untilAsserted(
+                () -> assertThat(group.status(broker).highWatermark()).isEqualTo(offset));
     }
 }

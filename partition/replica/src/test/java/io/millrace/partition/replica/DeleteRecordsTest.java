@@ -111,7 +111,8 @@ class DeleteRecordsTest {
                 group.produce(leader, "a", "b", "c");
             }
             assertThat(startAfter(delete(leader, 50))).isEqualTo(50);
-            Await.untilAsserted(() -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(3 * SMALL_SEGMENT));
+            Await.untilAsserted(
+                    () -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(3 * SMALL_SEGMENT));
 
             for (int start = 0; start < 2; start++) { // from the snapshot, then from its own files
                 group.start(lagging);

@@ -108,7 +108,8 @@ class FlushPolicyTest {
     }
 
     private void awaitProducerSnapshot(int broker) {
-        Await.untilAsserted(() -> assertThat(disk(broker).storage.list()).anyMatch(name -> name.startsWith("producers-")));
+        Await.untilAsserted(
+                () -> assertThat(disk(broker).storage.list()).anyMatch(name -> name.startsWith("producers-")));
     }
 
     private static void assertWritten(PartitionReply reply) {
@@ -207,7 +208,8 @@ class FlushPolicyTest {
         int other = 6 - leader - survivor;
         assertWritten(group.produce(ref(first), "lost"));
         awaitCaughtUp(group, survivor, leader);
-        Await.untilAsserted(() -> assertThat(group.status(survivor).highWatermark()).isOne());
+        Await.untilAsserted(
+                () -> assertThat(group.status(survivor).highWatermark()).isOne());
         group.isolate(survivor);
         losePower(group, leader, other);
         start(group, leader, other);

@@ -172,8 +172,7 @@ class PartitionCompactionTest {
             compact(group, leaderId, "2:b=2", "3:c=1");
 
             group.start(lagging);
-            Await.untilAsserted(() -> assertThat(read(group, lagging, 0))
-                    .containsExactly("2:b=2", "3:c=1"));
+            Await.untilAsserted(() -> assertThat(read(group, lagging, 0)).containsExactly("2:b=2", "3:c=1"));
         }
     }
 
@@ -301,8 +300,7 @@ class PartitionCompactionTest {
             group.raft(follower).tell(RaftCommand.RollSegment.INSTANCE);
             group.raftStatus(follower);
             write(group, leader, "b=1");
-            Await.untilAsserted(() -> assertThat(read(group, follower, 0))
-                    .hasSize(3));
+            Await.untilAsserted(() -> assertThat(read(group, follower, 0)).hasSize(3));
             group.replica(follower).tell(new CompactionCheck(scheduler, now.get()));
             awaitQueuedRounds(group, follower);
             assertThat(read(group, follower, 0)).hasSize(3);
@@ -342,8 +340,7 @@ class PartitionCompactionTest {
             Files.write(file, bytes);
             group.replica(follower).tell(new PartitionCommand.Fetch(1, 0, 1, 1, 0, ANY_REPLICA, 0, replies.getRef()));
             replies.expectMessageClass(PartitionReply.ReplicaFailed.class, RaftFixtures.TIMEOUT);
-            Await.untilAsserted(() -> assertThat(read(group, follower, 0))
-                    .containsExactly("1:a=2"));
+            Await.untilAsserted(() -> assertThat(read(group, follower, 0)).containsExactly("1:a=2"));
         }
     }
 

@@ -309,8 +309,8 @@ class StorageFaultTest {
                 .anyMatch(peer -> peer.brokerId() == other
                         && peer.responseWaitMillis() > ReplicaGroup.STABLE_RAFT.electionTimeoutMillisMin()));
         corruptFirstRecord(follower);
-        scrubWhile(() ->
-                Await.untilAsserted(() -> assertThat(group.status(follower).corruption()).contains("entry 2")));
+        scrubWhile(() -> Await.untilAsserted(
+                () -> assertThat(group.status(follower).corruption()).contains("entry 2")));
         for (int i = 0; i < 20; i++) {
             produceSome();
         }
@@ -341,7 +341,8 @@ class StorageFaultTest {
         } else {
             corruptFirstRecord(leader);
         }
-        Await.untilAsserted(() -> assertThat(group.fetch(ref(first), 0, 100, 0)).isInstanceOf(PartitionReply.ReplicaFailed.class));
+        Await.untilAsserted(
+                () -> assertThat(group.fetch(ref(first), 0, 100, 0)).isInstanceOf(PartitionReply.ReplicaFailed.class));
         LeaderObserved second = group.awaitLeader(first.term());
         assertThat(second.term())
                 .as("leadership was transferred in a single election")

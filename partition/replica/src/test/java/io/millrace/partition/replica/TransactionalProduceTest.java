@@ -93,10 +93,12 @@ class TransactionalProduceTest {
             leader.tell(new PartitionCommand.DeleteRecords(0, 10, replies.getRef()));
             assertThat(reply()).isInstanceOf(PartitionReply.Offsets.class);
             write(leader, 8, 1, 0, "open");
-            Await.untilAsserted(() -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(4 * SEGMENT_BYTES));
+            Await.untilAsserted(
+                    () -> assertThat(group.status(leaderId).sizeBytes()).isLessThan(4 * SEGMENT_BYTES));
 
             group.start(lagging);
-            Await.untilAsserted(() -> assertThat(group.status(lagging).highWatermark()).isEqualTo(11));
+            Await.untilAsserted(
+                    () -> assertThat(group.status(lagging).highWatermark()).isEqualTo(11));
             Await.untilAsserted(() -> {
                 leader.tell(new PartitionCommand.TransferLeadership(0, OptionalInt.of(lagging), replies.getRef()));
                 assertThat(reply()).isNotInstanceOf(PartitionReply.TransferFailed.class);

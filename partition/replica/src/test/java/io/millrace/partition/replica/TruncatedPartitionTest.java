@@ -125,6 +125,7 @@ class TruncatedPartitionTest {
     }
 
     private static void awaitPrefixTruncated(ReplicaGroup group, int broker) {
-        Await.untilAsserted(() -> assertThat(group.raftStatus(broker).logStart().index()).isPositive());
+        Await.untilAsserted(
+                () -> assertThat(group.raftStatus(broker).logStart().index()).isPositive());
     }
 }

@@ -64,7 +64,9 @@ public final class OpenLogs {
     /** Returns the total size of the logs with each label, excluding indexes and preallocated space. */
     public Map<String, Long> sizeBytesBy(Function<MemberId, String> label) {
         Map<String, Long> sizes = new HashMap<>();
-        logs.values().forEach(open -> sizes.merge(label.apply(open.member()), open.log().sizeBytes(), Long::sum));
+        logs.values()
+                .forEach(open ->
+                        sizes.merge(label.apply(open.member()), open.log().sizeBytes(), Long::sum));
         return sizes;
     }
 }

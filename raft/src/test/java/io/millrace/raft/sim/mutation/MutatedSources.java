@@ -93,7 +93,8 @@ public final class MutatedSources extends ClassLoader {
 
     private static Path sourceOf(String className) {
         return MODULES.stream()
-                .map(module -> Checkout.ROOT.resolve(module + "/src/main/java/" + className.replace('.', '/') + ".java"))
+                .map(module ->
+                        Checkout.ROOT.resolve(module + "/src/main/java/" + className.replace('.', '/') + ".java"))
                 .filter(Files::exists)
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException("no module has the source of " + className));

@@ -426,8 +426,7 @@ class AttackTest {
         }
 
         connections.get(0).awaitClosed();
-        Await.until(
-                "the receive memory is in use", () -> cluster.metric(CLIENT_RECEIVE_BYTES) > RECEIVE_BYTES_MAX / 2);
+        Await.until("the receive memory is in use", () -> cluster.metric(CLIENT_RECEIVE_BYTES) > RECEIVE_BYTES_MAX / 2);
         cluster.assertProducersAreServed();
         assertThat(cluster.metric(CLIENT_RECEIVE_BYTES)).isLessThanOrEqualTo(RECEIVE_BYTES_MAX);
     }

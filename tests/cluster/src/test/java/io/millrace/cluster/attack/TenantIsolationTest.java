@@ -176,8 +176,7 @@ class TenantIsolationTest {
             }
         }
 
-        Await.until(
-                "the filters run", () -> eve.routes().list().stream().anyMatch(route -> route.lag() > 0));
+        Await.until("the filters run", () -> eve.routes().list().stream().anyMatch(route -> route.lag() > 0));
         bystander.awaitRounds(ROUNDS);
         assertThat(eve.routes().list()).anyMatch(route -> route.lag() > 0);
     }

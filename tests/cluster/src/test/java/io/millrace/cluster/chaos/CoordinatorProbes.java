@@ -10,6 +10,7 @@ import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.Gaps;
 import io.millrace.cluster.proxy.NetworkProxy;
+import io.millrace.cluster.workload.Transfers;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicPartition;

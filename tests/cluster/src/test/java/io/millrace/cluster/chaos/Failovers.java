@@ -3,6 +3,7 @@ package io.millrace.cluster.chaos;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.chaos.audit.Audit;
+import io.millrace.cluster.workload.Load;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -40,8 +41,7 @@ final class Failovers implements AutoCloseable {
                 cluster.kill(leader);
                 int before = load.acknowledged();
                 Thread.sleep(DOWNTIME.toMillis());
-                Await.until(
-                        "a new leader acknowledges records", () -> load.acknowledged() > before + recordsPerSecond);
+                Await.until("a new leader acknowledges records", () -> load.acknowledged() > before + recordsPerSecond);
                 gaps.add(load.longestGapMillis(killedNanos, System.nanoTime()));
                 cluster.start(leader);
                 cluster.awaitReady(leader);

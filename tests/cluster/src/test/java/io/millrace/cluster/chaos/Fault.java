@@ -10,8 +10,9 @@ import java.util.List;
  * @param breaksConnections whether healing resets the connections and drops data in flight, instead of delivering it
  *     late
  */
-record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> brokers, boolean breaksConnections) {
-    enum Kind {
+public record Fault(
+        Kind kind, long beginMillis, long durationMillis, List<Integer> brokers, boolean breaksConnections) {
+    public enum Kind {
         /** SIGKILL, followed by a restart when the fault ends. */
         KILL,
         /** SIGSTOP, followed by SIGCONT when the fault ends. */
@@ -32,12 +33,12 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
         STORE_DENIES
     }
 
-    int broker() {
+    public int broker() {
         return brokers.get(0);
     }
 
     /** Returns whether this fault blocks the traffic from one broker to a different one. */
-    boolean cuts(int from, int to) {
+    public boolean cuts(int from, int to) {
         return switch (kind) {
             case KILL, PAUSE, STORE_DOWN, STORE_HANGS, STORE_DENIES -> false;
             case PARTITION -> from == broker() || to == broker();
@@ -47,7 +48,7 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
         };
     }
 
-    long endMillis() {
+    public long endMillis() {
         return beginMillis + durationMillis;
     }
 

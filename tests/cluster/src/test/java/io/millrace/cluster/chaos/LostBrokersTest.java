@@ -12,6 +12,7 @@ import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.workload.Load;
 import io.millrace.testing.Await;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;

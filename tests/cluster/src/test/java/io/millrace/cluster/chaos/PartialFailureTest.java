@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.proxy.ProxiedCluster;
+import io.millrace.cluster.workload.Load;
+import io.millrace.cluster.workload.LoadUser;
 import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import java.io.IOException;
@@ -120,7 +122,8 @@ class PartialFailureTest {
                 // The frozen broker has been downed, but the majority needs it at once.
                 cluster.kill(restarted);
                 cluster.resume(frozen);
-                Await.until("the downed broker detaches", () -> cluster.log(frozen).contains("is detached"));
+                Await.until(
+                        "the downed broker detaches", () -> cluster.log(frozen).contains("is detached"));
                 load.awaitAcknowledged(5);
                 run(cluster, "produce", "meanwhile", "--file", FILE.toString());
                 assertThat(BROKERS).allMatch(id -> restarts(cluster, id) == 0);

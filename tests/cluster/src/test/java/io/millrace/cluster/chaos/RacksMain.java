@@ -7,6 +7,9 @@ import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.workload.GroupMembers;
+import io.millrace.cluster.workload.Load;
+import io.millrace.cluster.workload.Transfers;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -186,7 +189,8 @@ final class RacksMain {
     private void addBroker() throws IOException {
         start(List.of(ADDED_BROKER));
         admin.rebalanceReplicas(false);
-        Await.until("the rebalance is complete", () -> !admin.rebalanceReplicas(true).inProgress());
+        Await.until("the rebalance is complete", () -> !admin.rebalanceReplicas(true)
+                .inProgress());
         awaitSpread();
         if (broker(ADDED_BROKER).replicas() == 0) {
             problems.add("the added broker has no replicas");
@@ -199,7 +203,7 @@ final class RacksMain {
                 .findFirst()
                 .orElseThrow();
         var command = CompletableFuture.supplyAsync(() -> cluster.administer("broker", "decommission", "" + id));
-        poll(
+        Await.until(
                 "broker " + id + " is drained",
                 () -> command.isDone() || (broker(id).replicas() == 0 && !voters().contains(id)));
         log("stopping broker " + id);
@@ -213,7 +217,8 @@ final class RacksMain {
 
     private void awaitSpread() {
         Await.until("each rack has one metadata voter", () -> isSpread(voters()));
-        Await.until("all reassignments are complete", () -> admin.listReassignments().isEmpty());
+        Await.until("all reassignments are complete", () -> admin.listReassignments()
+                .isEmpty());
         awaitPartitions("have one replica in each rack", partition -> isSpread(partition.replicas()));
         log("voters " + voters() + ", replicas by broker "
                 + admin.listBrokers().stream().collect(Collectors.toMap(BrokerListing::id, BrokerListing::replicas)));
@@ -222,9 +227,9 @@ final class RacksMain {
     private void awaitPartitions(String state, Predicate<PartitionDescription> condition) {
         List<String> topics =
                 admin.listTopics(true).stream().map(TopicDescription::name).toList();
-        topics.forEach(topic ->
-                Await.until("the partitions of " + topic + " " + state, () -> admin.describeTopic(topic).partitions().stream()
-                        .allMatch(condition)));
+        topics.forEach(topic -> Await.until(
+                "the partitions of " + topic + " " + state,
+                () -> admin.describeTopic(topic).partitions().stream().allMatch(condition)));
         log("the partitions of " + topics + " " + state);
     }
 

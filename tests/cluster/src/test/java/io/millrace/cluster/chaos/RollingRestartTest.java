@@ -8,6 +8,7 @@ import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.workload.Load;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.testing.Await;
 import java.io.IOException;

@@ -15,8 +15,8 @@ import io.millrace.client.producer.TransactionSettings;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
-import io.millrace.cluster.chaos.Load;
-import io.millrace.cluster.chaos.LoadUser;
+import io.millrace.cluster.workload.Load;
+import io.millrace.cluster.workload.LoadUser;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.testing.Await;
@@ -180,9 +180,7 @@ final class FullStopUpgrade {
         try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("billing"))) {
             consumer.subscribe("orders");
             cluster.checkEqual(
-                    "the group's offset",
-                    consumer.poll(Await.TIMEOUT).get(0).offset(),
-                    startOffset);
+                    "the group's offset", consumer.poll(Await.TIMEOUT).get(0).offset(), startOffset);
             consumer.commitSync(Map.of(ORDERS, new OffsetAndMetadata(endOffset, "")));
         }
     }

@@ -3,11 +3,11 @@ package io.millrace.cluster.upgrade;
 import static io.millrace.cluster.upgrade.UpgradedCluster.IDS;
 
 import io.millrace.client.common.MillraceException;
-import io.millrace.cluster.chaos.GroupMembers;
-import io.millrace.cluster.chaos.Load;
-import io.millrace.cluster.chaos.QueueLoad;
-import io.millrace.cluster.chaos.Transfers;
 import io.millrace.cluster.chaos.audit.Audit;
+import io.millrace.cluster.workload.GroupMembers;
+import io.millrace.cluster.workload.Load;
+import io.millrace.cluster.workload.QueueLoad;
+import io.millrace.cluster.workload.Transfers;
 import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;

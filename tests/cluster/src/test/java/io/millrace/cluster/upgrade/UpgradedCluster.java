@@ -2,7 +2,7 @@ package io.millrace.cluster.upgrade;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
-import io.millrace.cluster.chaos.LoadUser;
+import io.millrace.cluster.workload.LoadUser;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -118,8 +118,7 @@ final class UpgradedCluster {
         expect(0, "", "produce payments --schema payments-value --file", brokers.write("{\"amount\": 250}\n"));
         expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end");
         for (int id : IDS) {
-            Await.until("broker " + id + " has deleted an uploaded segment", () -> brokers.partition(
-                            id, topic, 0)
+            Await.until("broker " + id + " has deleted an uploaded segment", () -> brokers.partition(id, topic, 0)
                     .filter(status -> status.findPath("localStartOffset").asLong() > 0)
                     .isPresent());
         }

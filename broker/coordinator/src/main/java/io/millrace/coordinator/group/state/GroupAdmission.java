@@ -133,8 +133,8 @@ final class GroupAdmission {
                 };
         // After UNKNOWN_MEMBER_ID, a client with another principal's instance id would join again in a busy loop.
         return named.stream().anyMatch(identity -> classic.isForeign(group.name(), identity, caller))
-                ? Optional.of(
-                        new SecurityError.NotAuthorized(Operation.READ.name(), Resource.Type.GROUP.name(), group.name()))
+                ? Optional.of(new SecurityError.NotAuthorized(
+                        Operation.READ.name(), Resource.Type.GROUP.name(), group.name()))
                 : checkCreation(group, command.hasJoin(), caller);
     }
 

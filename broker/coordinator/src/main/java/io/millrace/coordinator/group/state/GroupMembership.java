@@ -142,8 +142,8 @@ final class GroupMembership {
         if (heartbeat.getEpoch() > member.epoch()) {
             return rejected(epochAheadError(key.memberId(), heartbeat.getEpoch(), member));
         } else if (!isRejoin && heartbeat.getEpoch() < sessions.seenEpoch(key)) {
-            return rejected(
-                    new GroupError.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.getEpoch(), member.epoch()));
+            return rejected(new GroupError.FencedMemberEpoch(
+                    key.group(), key.memberId(), heartbeat.getEpoch(), member.epoch()));
         }
         Optional<MemberSettings> requested = MemberSettings.requestedBy(heartbeat);
         MemberSettings membership = requested

@@ -159,8 +159,8 @@ final class MixedGroups {
         TopicsSnapshot topics = consumers.topics();
         Set<PartitionKey> reserved = reservedIn(group);
         if (reserved.stream().anyMatch(key -> topics.withId(key.topicId()).isEmpty() && !topics.isDeleted(key))) {
-            return rejected(
-                    new RequestError.CoordinatorUnavailable("the coordinator does not know all topics of the group yet"));
+            return rejected(new RequestError.CoordinatorUnavailable(
+                    "the coordinator does not know all topics of the group yet"));
         }
         BiPredicate<String, Integer> isReserved = (name, number) -> topics.named(name)
                 .filter(topic -> reserved.contains(new PartitionKey(topic.id(), number)))

@@ -297,8 +297,8 @@ public final class SchedulerStateMachine
     /** A commit that arrives after a rollback or after the last check changes nothing. The reply shows that. */
     private SchedulerReply commit(IndexEntry entry) {
         if (!isHalf(entry)) {
-            return rejected(
-                    new RequestError.InvalidRequest("id", "names a delayed message; only a half message can be committed"));
+            return rejected(new RequestError.InvalidRequest(
+                    "id", "names a delayed message; only a half message can be committed"));
         }
         return found(
                 entry.getStatus() == MessageStatus.PREPARED

@@ -231,8 +231,8 @@ final class ScanPlanner {
             return rejected(new RequestError.InvalidRequest("topic", "its dead-letter topic was deleted"));
         } else if (offset < cursor.getResolvedOffset()
                 || cursor.getRedrivenOffsetsList().contains(offset)) {
-            return rejected(
-                    new RequestError.InvalidRequest("offset", "dead letter " + offset + " was already redriven or purged"));
+            return rejected(new RequestError.InvalidRequest(
+                    "offset", "dead letter " + offset + " was already redriven or purged"));
         } else if (remembered >= ShareLimits.SINGLE_REDRIVES_MAX) {
             return rejected(new RequestError.PolicyViolation("the group has redriven " + remembered
                     + " dead letters individually, which is the limit; redrive or purge all remaining ones"));

@@ -23,7 +23,8 @@ public final class Rejections {
     static TransactionReply rejectEnded(String id, Outcome outcome) {
         return rejected(
                 switch (outcome) {
-                    case COMMITTED -> new TransactionError.InvalidTransactionState(id, "the transaction is already committed");
+                    case COMMITTED ->
+                        new TransactionError.InvalidTransactionState(id, "the transaction is already committed");
                     case ABORTED_BY_CLIENT ->
                         new TransactionError.TransactionAborted(id, TransactionError.TransactionAborted.Cause.CLIENT);
                     case ABORTED_BY_TIMEOUT ->

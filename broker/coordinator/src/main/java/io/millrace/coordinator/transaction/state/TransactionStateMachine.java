@@ -287,10 +287,11 @@ public final class TransactionStateMachine
         Participants all = state.participants().plus(added);
         Optional<ApiError> full = capacities.checkGrowth(state, all);
         if (all.partitions().size() > limits.partitionsMax()) {
-            return rejected(
-                    new TransactionError.TransactionLimitReached("partitions in a transaction", limits.partitionsMax()));
+            return rejected(new TransactionError.TransactionLimitReached(
+                    "partitions in a transaction", limits.partitionsMax()));
         } else if (all.groups().size() > limits.groupsMax()) {
-            return rejected(new TransactionError.TransactionLimitReached("groups in a transaction", limits.groupsMax()));
+            return rejected(
+                    new TransactionError.TransactionLimitReached("groups in a transaction", limits.groupsMax()));
         } else if (full.isPresent()) {
             return rejected(full.get());
         } else if (state.isOpen()) {
@@ -330,7 +331,9 @@ public final class TransactionStateMachine
         if (!isNew) {
             Outcome outcome = state.outcomeOf(producer).orElse(null);
             if (outcome == null) {
-                return isCurrent ? invalid(id, "no transaction is open") : rejected(new TransactionError.TransactionFenced(id));
+                return isCurrent
+                        ? invalid(id, "no transaction is open")
+                        : rejected(new TransactionError.TransactionFenced(id));
             } else if (end.getCommit() && !end.getBumpEpoch() && !isCurrent && outcome != Outcome.COMMITTED) {
                 // The epoch was shared. This may be a repeated commit, and a late add opened the aborted transaction.
                 return rejected(new TransactionError.TransactionFenced(id));

@@ -157,7 +157,8 @@ class GroupStateMachineTest {
         assertThat(errorOf(handle(GroupFixtures.heartbeat(G, "a", 0, Optional.empty(), Set.of()))))
                 .isInstanceOf(RequestError.InvalidRequest.class);
         assertThat(errorOf(join("a", matching("(")))).isInstanceOf(RequestError.InvalidRequest.class);
-        assertThat(errorOf(join("a", matching("((a{1000}){1000}){1000}")))).isInstanceOf(RequestError.InvalidRequest.class);
+        assertThat(errorOf(join("a", matching("((a{1000}){1000}){1000}"))))
+                .isInstanceOf(RequestError.InvalidRequest.class);
         assertThat(errorOf(join(
                         "a",
                         new MemberSettings(new TreeSet<>(), "", "", "", "best", SESSION, REBALANCE, Optional.empty()))))
@@ -307,7 +308,8 @@ class GroupStateMachineTest {
 
         assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
                 .isEqualTo(new GroupError.UnknownMember(G, "a"));
-        assertThat(errorOf(commit("a", a.getMemberEpoch(), 0, 1, false))).isEqualTo(new GroupError.UnknownMember(G, "a"));
+        assertThat(errorOf(commit("a", a.getMemberEpoch(), 0, 1, false)))
+                .isEqualTo(new GroupError.UnknownMember(G, "a"));
         assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch(), GroupFixtures.assignment(b)))))
                 .hasSize(4);
     }
@@ -457,8 +459,10 @@ class GroupStateMachineTest {
 
         assertThat(errorOf(handle(GroupFixtures.fetchOffsets(G, "a", epoch + 1))))
                 .isInstanceOf(RequestError.CoordinatorUnavailable.class);
-        assertThat(errorOf(heartbeat("a", epoch + 1, List.of()))).isInstanceOf(RequestError.CoordinatorUnavailable.class);
-        assertThat(errorOf(commit("a", epoch + 1, 0, 5, false))).isInstanceOf(RequestError.CoordinatorUnavailable.class);
+        assertThat(errorOf(heartbeat("a", epoch + 1, List.of())))
+                .isInstanceOf(RequestError.CoordinatorUnavailable.class);
+        assertThat(errorOf(commit("a", epoch + 1, 0, 5, false)))
+                .isInstanceOf(RequestError.CoordinatorUnavailable.class);
     }
 
     /** The member may never receive the response, and would keep processing according to the old timeouts. */

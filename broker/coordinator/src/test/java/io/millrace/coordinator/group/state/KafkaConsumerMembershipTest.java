@@ -178,7 +178,8 @@ class KafkaConsumerMembershipTest {
         HeartbeatResponse half = assigned(heartbeat("a", first.getMemberEpoch()));
         report("a", first.getMemberEpoch(), GroupFixtures.assignment(half));
         b = assigned(heartbeat("b", b.getMemberEpoch()));
-        assertThat(errorOf(send("a2", 0, "i", Optional.empty()))).isEqualTo(new GroupError.InstanceIdInUse(G, "i", "a"));
+        assertThat(errorOf(send("a2", 0, "i", Optional.empty())))
+                .isEqualTo(new GroupError.InstanceIdInUse(G, "i", "a"));
 
         handle(GroupFixtures.leave(G, "a", true));
         assertUnchanged(heartbeat("b", b.getMemberEpoch()));

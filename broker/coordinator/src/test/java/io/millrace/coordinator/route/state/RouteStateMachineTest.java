@@ -52,7 +52,8 @@ class RouteStateMachineTest {
 
         assertThat(error(create("more", 1, 2))).contains("100 routes");
         assertThat(create("r0", 1, 2)).matches(RouteReply::hasChanged);
-        assertThat(create("r0", 1, 3)).isEqualTo(RouteStateMachine.rejected(new DeliveryError.RouteAlreadyExists("r0")));
+        assertThat(create("r0", 1, 3))
+                .isEqualTo(RouteStateMachine.rejected(new DeliveryError.RouteAlreadyExists("r0")));
     }
 
     @Test

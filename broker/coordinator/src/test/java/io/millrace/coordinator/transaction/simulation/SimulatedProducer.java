@@ -107,7 +107,8 @@ final class SimulatedProducer {
                     if (reply != null && reply.hasProducerIdNeeded()) {
                         ask(delivery, command, cluster.nextProducerId(), next);
                     } else if (reply == null
-                            || (reply.hasRejected() && errorOf(reply) instanceof TransactionError.ConcurrentTransactions)) {
+                            || (reply.hasRejected()
+                                    && errorOf(reply) instanceof TransactionError.ConcurrentTransactions)) {
                         ask(delivery, command, NO_SPARE, next);
                     } else {
                         next.accept(reply);

@@ -597,7 +597,8 @@ class TransactionStateMachineTest {
         assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT);
         advance(1);
 
-        assertThat(List.of(end(0, true), add(1, A))).containsOnly(rejected(new TransactionError.UnknownTransactionalId(ID)));
+        assertThat(List.of(end(0, true), add(1, A)))
+                .containsOnly(rejected(new TransactionError.UnknownTransactionalId(ID)));
         assertThat(machine.nextDeadlineMillis()).isEmpty();
         assertThat(initFrom(1)).isEqualTo(NEEDS_ID);
     }
@@ -607,7 +608,8 @@ class TransactionStateMachineTest {
         open();
         add(0, B.plus(G));
         assertRejected(
-                add(0, Participants.ofPartition(new PartitionKey(6, 0))), TransactionError.TransactionLimitReached.class);
+                add(0, Participants.ofPartition(new PartitionKey(6, 0))),
+                TransactionError.TransactionLimitReached.class);
         assertRejected(add(0, Participants.ofGroup("h")), TransactionError.TransactionLimitReached.class);
         assertThat(participants()).isEqualTo(A.plus(B).plus(G));
 

@@ -163,7 +163,8 @@ final class PasswordVerifier {
             SecurityMetadata current = metadata.get();
             if (!validIn.refersTo(current)) {
                 if (!stored.apply(current).equals(Optional.of(credential))) {
-                    throw new SecurityError.SessionExpired("the user was deleted or the password was changed").asException();
+                    throw new SecurityError.SessionExpired("the user was deleted or the password was changed")
+                            .asException();
                 }
                 validIn = new WeakReference<>(current);
             }

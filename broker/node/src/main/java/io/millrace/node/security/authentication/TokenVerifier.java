@@ -188,7 +188,8 @@ final class TokenVerifier {
             JWKSet current = keys.current();
             if (!validIn.refersTo(current)) {
                 if (!current.getKeys().contains(signingKey)) {
-                    throw new SecurityError.SessionExpired("the issuer has withdrawn the token's signing key").asException();
+                    throw new SecurityError.SessionExpired("the issuer has withdrawn the token's signing key")
+                            .asException();
                 }
                 validIn = new WeakReference<>(current);
             }

@@ -100,7 +100,8 @@ public final class ConnectionQuota {
                 int limit = limits.applyAsInt(principal);
                 if (leases.getOrDefault(principal, Set.of()).size() >= limit) {
                     onRejected.run();
-                    throw new RequestError.QuotaExceeded("connections", limit, Backoff.FAULT.delayMillis()).asException();
+                    throw new RequestError.QuotaExceeded("connections", limit, Backoff.FAULT.delayMillis())
+                            .asException();
                 }
                 if (principals.size() >= PRINCIPALS_PER_CONNECTION_MAX) {
                     throw new RequestError.Overloaded(

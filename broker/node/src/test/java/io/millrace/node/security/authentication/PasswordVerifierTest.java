@@ -55,7 +55,9 @@ class PasswordVerifierTest {
         assertThat(List.of(wrong, unknown)).noneMatch(CompletableFuture::isDone);
         elapse();
 
-        assertThat(errorOf(wrong)).isInstanceOf(SecurityError.NotAuthenticated.class).isEqualTo(errorOf(unknown));
+        assertThat(errorOf(wrong))
+                .isInstanceOf(SecurityError.NotAuthenticated.class)
+                .isEqualTo(errorOf(unknown));
     }
 
     @Test

@@ -111,7 +111,8 @@ class TokenVerifierTest {
         ECKey rotated = newKey("second");
         published = List.of(key, rotated);
 
-        assertThat(errorOf(verify(sign(claims(), rotated)))).isInstanceOf(SecurityError.AuthenticationUnavailable.class);
+        assertThat(errorOf(verify(sign(claims(), rotated))))
+                .isInstanceOf(SecurityError.AuthenticationUnavailable.class);
         assertThat(loads).isEqualTo(1);
         elapsed = JwksCache.LOAD_INTERVAL_MIN;
         assertThat(verify(sign(claims(), rotated))).isCompleted();

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.grpc;
 
-import akka.grpc.internal.Identity$;
 import akka.NotUsed;
 import akka.actor.ActorSystem;
 import akka.actor.ClassicActorSystemProvider;
@@ -9,6 +8,7 @@ import akka.grpc.GrpcServiceException;
 import akka.grpc.ProtobufSerializer;
 import akka.grpc.Trailers;
 import akka.grpc.internal.GrpcProtocolNative;
+import akka.grpc.internal.Identity$;
 import akka.grpc.javadsl.GoogleProtobufSerializer;
 import akka.grpc.javadsl.GrpcMarshalling;
 import akka.http.javadsl.model.HttpRequest;

@@ -61,9 +61,11 @@ final class LogLevels {
                             "must be one of " + String.join(", ", LEVELS) + ", " + INHERIT + ", not '" + level + "'")
                     .asException();
         } else if (isRoot && level.equals(INHERIT)) {
-            throw new RequestError.InvalidRequest("level", "the ROOT logger has no parent to inherit from").asException();
+            throw new RequestError.InvalidRequest("level", "the ROOT logger has no parent to inherit from")
+                    .asException();
         } else if (name.equals(AuditOutput.LOGGER_NAME)) {
-            throw new RequestError.InvalidRequest("logger", "the level of the audit log cannot be changed").asException();
+            throw new RequestError.InvalidRequest("logger", "the level of the audit log cannot be changed")
+                    .asException();
         } else if (name.startsWith("software.amazon") || name.startsWith("org.apache.hc")) {
             throw new RequestError.InvalidRequest("logger", "the S3 client's log stays off, because it has credentials")
                     .asException();

@@ -337,9 +337,9 @@ public final class ManagementServer {
                 : caller.principal();
         ReceiveMemoryPool.Account account = bodies.open(
                 () -> holder,
-                () -> eviction.abort(
-                        new RequestError.Overloaded("too many request bodies are being received", limits.bodiesBytesMax())
-                                .asException()));
+                () -> eviction.abort(new RequestError.Overloaded(
+                                "too many request bodies are being received", limits.bodiesBytesMax())
+                        .asException()));
         return request.entity()
                 .getDataBytes()
                 .via(eviction.flow())

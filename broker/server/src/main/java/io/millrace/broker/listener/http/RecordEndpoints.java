@@ -81,7 +81,8 @@ final class RecordEndpoints {
     private static CompletionStage<Object> fetch(
             FetchApi api, FetchRequest.Builder request, RequestContext caller, ResponseMemoryPool.Account account) {
         if (request.getPartitionsCount() > 0 || request.getFormat() != FetchRequest.Format.RECORDS) {
-            throw new RequestError.InvalidRequest("body", "partitions and format are available only in gRPC").asException();
+            throw new RequestError.InvalidRequest("body", "partitions and format are available only in gRPC")
+                    .asException();
         }
         if (request.getMaxBytes() <= 0 || request.getMaxBytes() > FETCH_BYTES_MAX) {
             request.setMaxBytes(FETCH_BYTES_MAX);

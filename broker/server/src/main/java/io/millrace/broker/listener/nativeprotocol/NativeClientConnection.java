@@ -225,7 +225,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         connection.requestStarted();
         checkCaller();
         if (frame instanceof OversizedFrame oversized) {
-            ApiError error = new RecordError.MessageTooLarge("the request", oversized.bytes(), current.requestBytesMax());
+            ApiError error =
+                    new RecordError.MessageTooLarge("the request", oversized.bytes(), current.requestBytesMax());
             reject(current, oversized.prefix(), error);
         } else if (stopReason != null) {
             reject(current, (ByteBuffer) frame, stopReason);
@@ -279,7 +280,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
 
     /** A request with too many elements in one field gets an error. If the whole message is invalid, it has no id. */
     private void onUnparsable(NativeSession<?> current, ByteBuffer request, ApiError error) {
-        if (error instanceof RequestError.InvalidRequest invalid && invalid.field().equals("message")) {
+        if (error instanceof RequestError.InvalidRequest invalid
+                && invalid.field().equals("message")) {
             onMalformed(error.describe().message());
             return;
         }

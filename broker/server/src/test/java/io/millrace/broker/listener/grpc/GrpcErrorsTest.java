@@ -132,7 +132,11 @@ class GrpcErrorsTest {
                         "operation",
                         "resource_type",
                         "resource"),
-                row(new SecurityError.NotAuthenticated("no"), Code.UNAUTHENTICATED, ErrorReason.NOT_AUTHENTICATED, false),
+                row(
+                        new SecurityError.NotAuthenticated("no"),
+                        Code.UNAUTHENTICATED,
+                        ErrorReason.NOT_AUTHENTICATED,
+                        false),
                 row(new SecurityError.SessionExpired("no"), Code.UNAUTHENTICATED, ErrorReason.SESSION_EXPIRED, true),
                 row(
                         new SecurityError.AuthenticationUnavailable("no"),
@@ -140,7 +144,11 @@ class GrpcErrorsTest {
                         ErrorReason.AUTHENTICATION_UNAVAILABLE,
                         true,
                         "problem"),
-                row(new SecurityError.SecurityDisabled(), Code.FAILED_PRECONDITION, ErrorReason.SECURITY_DISABLED, false),
+                row(
+                        new SecurityError.SecurityDisabled(),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.SECURITY_DISABLED,
+                        false),
                 row(
                         new RequestError.QuotaExceeded("connections", 5, 1_000),
                         Code.RESOURCE_EXHAUSTED,
@@ -185,8 +193,8 @@ class GrpcErrorsTest {
                         "problem",
                         "position"),
                 row(
-                        new RecordError.MessagesRejected(new TreeMap<>(
-                                Map.of(9, new RecordError.EmptyBatch(), 2, new RequestError.InvalidRequest("f", "wrong")))),
+                        new RecordError.MessagesRejected(new TreeMap<>(Map.of(
+                                9, new RecordError.EmptyBatch(), 2, new RequestError.InvalidRequest("f", "wrong")))),
                         Code.INVALID_ARGUMENT,
                         ErrorReason.INVALID_REQUEST,
                         false,
@@ -307,7 +315,11 @@ class GrpcErrorsTest {
                         Code.UNAVAILABLE,
                         ErrorReason.CONTROLLER_UNAVAILABLE,
                         true),
-                row(new ClusterError.BrokerNotReady(List.of("x")), Code.UNAVAILABLE, ErrorReason.BROKER_NOT_READY, true),
+                row(
+                        new ClusterError.BrokerNotReady(List.of("x")),
+                        Code.UNAVAILABLE,
+                        ErrorReason.BROKER_NOT_READY,
+                        true),
                 row(
                         new PartitionError.DiskFull("t", 0),
                         Code.RESOURCE_EXHAUSTED,
@@ -560,7 +572,8 @@ class GrpcErrorsTest {
         for (int i = 0; i < 1_000; i++) {
             errors.put(3 * i, new RecordError.CorruptBatch("x".repeat(100), i));
         }
-        Rejections rejections = new RecordError.MessagesRejected(errors).toProto().getRejections();
+        Rejections rejections =
+                new RecordError.MessagesRejected(errors).toProto().getRejections();
         var trailers = GrpcErrors.trailers(new RecordError.MessagesRejected(errors));
 
         assertThat(rejections.getCount()).isEqualTo(1_000);

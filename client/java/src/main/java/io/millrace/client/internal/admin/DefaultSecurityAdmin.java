@@ -166,7 +166,8 @@ public final class DefaultSecurityAdmin implements SecurityAdmin {
 
     @Override
     public void unrevokeCertificate(CertificateId certificate) {
-        var request = UnrevokeCertificateRequest.newBuilder().setCertificate(CertificateConversions.toProto(certificate));
+        var request =
+                UnrevokeCertificateRequest.newBuilder().setCertificate(CertificateConversions.toProto(certificate));
         var unused = change(SecurityServiceGrpc.getUnrevokeCertificateMethod(), request.build());
     }
 

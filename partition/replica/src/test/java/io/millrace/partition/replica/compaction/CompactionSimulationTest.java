@@ -183,8 +183,8 @@ public class CompactionSimulationTest {
 
     private static SimulatedCluster run(ShellBehavior behavior, long seed) {
         Scenario scenario = seed % 4 == 0 ? Scenario.ofSeed(seed).withReassignments() : Scenario.ofSeed(seed);
-        SimulatedCluster cluster =
-                new SimulatedCluster(scenario, behavior, Set.of(), () -> new HashingStateMachine(new PartitionStateMachine()));
+        SimulatedCluster cluster = new SimulatedCluster(
+                scenario, behavior, Set.of(), () -> new HashingStateMachine(new PartitionStateMachine()));
         cluster.run(STEPS);
         cluster.heal();
         return cluster;

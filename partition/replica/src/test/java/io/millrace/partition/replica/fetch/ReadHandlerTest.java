@@ -74,8 +74,8 @@ class ReadHandlerTest {
      */
     private int awaitFollower(LeaderObserved leader, ReplicaGroup group) {
         int follower = leader.replica().brokerId() % 3 + 1;
-        Await.untilAsserted(() -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
-                        .isInstanceOf(Fetched.class));
+        Await.untilAsserted(() ->
+                assertThat(fetch(group.replica(follower), 0, 0, COMMITTED)).isInstanceOf(Fetched.class));
         return follower;
     }
 
@@ -180,10 +180,8 @@ class ReadHandlerTest {
             group.stop(follower);
             group.isolate(follower);
             group.start(follower);
-            Await.untilAsserted(() -> assertThat(
-                            group.status(follower).term())
-                    .as("open")
-                    .isPositive());
+            Await.untilAsserted(
+                    () -> assertThat(group.status(follower).term()).as("open").isPositive());
             // It does not know the log start offset yet, so it could serve deleted records.
             assertThat(fetch(group.replica(follower), 0, 0, COMMITTED)).isInstanceOf(NotLeader.class);
             TestProbe<PartitionReply> probe = kit.createTestProbe();
@@ -198,7 +196,8 @@ class ReadHandlerTest {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             ActorRef<ReplicaMessage> follower = group.replica(awaitFollower(leader, group));
-            Await.untilAsserted(() -> assertThat(fetch(follower, 0, 0, LINEARIZABLE)).isInstanceOf(Fetched.class));
+            Await.untilAsserted(
+                    () -> assertThat(fetch(follower, 0, 0, LINEARIZABLE)).isInstanceOf(Fetched.class));
             for (int i = 0; i < 50; i++) {
                 group.produce(ref(leader), "v" + i);
                 Fetched fetched = (Fetched) fetch(follower, i, 0, LINEARIZABLE);

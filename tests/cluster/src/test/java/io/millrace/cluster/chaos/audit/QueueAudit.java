@@ -1,6 +1,6 @@
 package io.millrace.cluster.chaos.audit;
 
-import io.millrace.cluster.chaos.QueueLoad;
+import io.millrace.cluster.workload.QueueLoad;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;

@@ -66,6 +66,7 @@ final class RequestMessage {
     }
 
     private static ApiException invalidGzip(String reason) {
-        return new RequestError.InvalidRequest("grpc-encoding", "the message is not valid gzip: " + reason).asException();
+        return new RequestError.InvalidRequest("grpc-encoding", "the message is not valid gzip: " + reason)
+                .asException();
     }
 }

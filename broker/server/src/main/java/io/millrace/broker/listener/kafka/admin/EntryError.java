@@ -42,7 +42,8 @@ record EntryError(Errors error, @Nullable String message, @Nullable ApiError cau
             return new EntryError(refusal.error, request.entryMessage(refusal::getMessage), null);
         }
         ApiError cause = request.error(thrown);
-        if (cause instanceof RequestError.InvalidRequest invalid && invalid.field().equals("settings")) {
+        if (cause instanceof RequestError.InvalidRequest invalid
+                && invalid.field().equals("settings")) {
             return new EntryError(Errors.INVALID_CONFIG, request.entryMessage(invalid::problem), cause);
         } else if (cause instanceof RequestError.InvalidRequest invalid
                 && invalid.field().equals("assignment")) {

@@ -130,7 +130,8 @@ final class PartitionHandlers {
 
     private static Map.Entry<String, PartitionResult> elected(NamedPartition entry, EntryError error) {
         // The preferred replica can become the leader between the API's check and the transfer.
-        boolean alreadyLeads = error.cause() instanceof ClusterError.LeaderNotTransferred failed && failed.alreadyLeader();
+        boolean alreadyLeads =
+                error.cause() instanceof ClusterError.LeaderNotTransferred failed && failed.alreadyLeader();
         EntryError mapped = alreadyLeads
                 ? error.mapping(ClusterError.LeaderNotTransferred.class, Errors.ELECTION_NOT_NEEDED)
                 : error.mapping(PartitionError.NoLeader.class, Errors.PREFERRED_LEADER_NOT_AVAILABLE);

@@ -26,7 +26,8 @@ public final class GroupCalls {
      * the only retriable code that all clients accept in all group responses.
      */
     public static short code(ApiError error) {
-        if (error instanceof RequestError.InvalidRequest invalid && invalid.field().equals("group")) {
+        if (error instanceof RequestError.InvalidRequest invalid
+                && invalid.field().equals("group")) {
             return Errors.INVALID_GROUP_ID.code();
         } else if (error instanceof GroupError.FencedMemberEpoch) {
             return Errors.STALE_MEMBER_EPOCH.code();

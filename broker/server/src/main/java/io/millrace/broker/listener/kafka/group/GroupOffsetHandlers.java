@@ -181,7 +181,8 @@ final class GroupOffsetHandlers {
 
     /** Returns the codes that Kafka's producers expect in this response. They treat most others as fatal. */
     private static short transactionCode(ApiError error) {
-        if (error instanceof TransactionError.TransactionFenced || error instanceof TransactionError.TransactionAborted) {
+        if (error instanceof TransactionError.TransactionFenced
+                || error instanceof TransactionError.TransactionAborted) {
             return Errors.INVALID_PRODUCER_EPOCH.code();
         } else if (error instanceof GroupError.FencedMemberEpoch || error instanceof GroupError.PartitionNotOwned) {
             return Errors.ILLEGAL_GENERATION.code();

@@ -158,7 +158,8 @@ final class MetadataHandler {
             } else if (topic.name() != null) {
                 names.add(topic.name());
             } else {
-                throw new RequestError.InvalidRequest("topics", "has an entry without a name or a topic id").asException();
+                throw new RequestError.InvalidRequest("topics", "has an entry without a name or a topic id")
+                        .asException();
             }
         }
         List<Described> topics = new ArrayList<>();

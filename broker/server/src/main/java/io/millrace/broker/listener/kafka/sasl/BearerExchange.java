@@ -45,7 +45,8 @@ final class BearerExchange implements SaslExchange {
     }
 
     private Step challenge(Throwable cause) {
-        if (cause instanceof ApiException failure && failure.error() instanceof SecurityError.NotAuthenticated invalid) {
+        if (cause instanceof ApiException failure
+                && failure.error() instanceof SecurityError.NotAuthenticated invalid) {
             problem = invalid.problem();
             return new Step(ERROR_CHALLENGE, null);
         }

@@ -70,7 +70,8 @@ final class ShareHeartbeatHandler {
         boolean hasTopics = data.subscribedTopicNames() != null
                 && !data.subscribedTopicNames().isEmpty();
         if (data.memberEpoch() < (hasTopics ? 0 : 1)) {
-            throw new RequestError.InvalidRequest("member_epoch", "must be -1, positive, or 0 with topics").asException();
+            throw new RequestError.InvalidRequest("member_epoch", "must be -1, positive, or 0 with topics")
+                    .asException();
         } else if (data.memberEpoch() > MEMBER_EPOCH) {
             return CompletableFuture.completedFuture(
                     new ShareGroupHeartbeatResponseData().setErrorCode(Errors.FENCED_MEMBER_EPOCH.code()));

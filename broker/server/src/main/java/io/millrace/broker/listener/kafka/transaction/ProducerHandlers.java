@@ -173,7 +173,8 @@ final class ProducerHandlers {
      * @param hasFencedCode whether the request's version has PRODUCER_FENCED
      */
     static Errors code(ApiError error, boolean hasFencedCode) {
-        if (error instanceof TransactionError.TransactionFenced || error instanceof TransactionError.TransactionAborted) {
+        if (error instanceof TransactionError.TransactionFenced
+                || error instanceof TransactionError.TransactionAborted) {
             return hasFencedCode ? Errors.PRODUCER_FENCED : Errors.INVALID_PRODUCER_EPOCH;
         } else if (error instanceof RequestError.InvalidRequest invalid
                 && invalid.field().equals(TransactionApi.TIMEOUT_FIELD)) {

@@ -325,9 +325,7 @@ class ShareDifferentialTest extends DifferentialTest {
 
         JsonNode awaitRecords() {
             return Await.until(
-                    "a fetch returns records",
-                    () -> fetch().get(),
-                    found -> found.findValue("deliveryCount") != null);
+                    "a fetch returns records", () -> fetch().get(), found -> found.findValue("deliveryCount") != null);
         }
 
         void receive(String step) {

@@ -106,8 +106,10 @@ class ClassicGroupProtocolTest {
         var all = new FindCoordinatorRequestData()
                 .setCoordinatorKeys(
                         IntStream.range(0, 100).mapToObj(String::valueOf).toList());
-        Await.until("all coordinators are available", () -> client.call(all, 6, FindCoordinatorResponseData.class).coordinators().stream()
-                .allMatch(found -> found.errorCode() == 0));
+        Await.until(
+                "all coordinators are available",
+                () -> client.call(all, 6, FindCoordinatorResponseData.class).coordinators().stream()
+                        .allMatch(found -> found.errorCode() == 0));
     }
 
     @AfterAll

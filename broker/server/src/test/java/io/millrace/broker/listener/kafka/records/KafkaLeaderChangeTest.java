@@ -77,7 +77,12 @@ class KafkaLeaderChangeTest {
             broker.broker().whenReady().toCompletableFuture().get(120, TimeUnit.SECONDS);
         }
         try (KafkaTestClient client = connect(1)) {
-            Await.until("all brokers have registered", () -> client.call(new MetadataRequestData(), 13, MetadataResponseData.class).brokers().size() == 3);
+            Await.until(
+                    "all brokers have registered",
+                    () -> client.call(new MetadataRequestData(), 13, MetadataResponseData.class)
+                                    .brokers()
+                                    .size()
+                            == 3);
         }
     }
 
@@ -285,7 +290,8 @@ class KafkaLeaderChangeTest {
         for (int broker = 1; broker <= 3; broker++) {
             try (KafkaTestClient client = connect(broker)) {
                 // This includes quiesced partitions and those of the transaction coordinator.
-                Await.untilAsserted(() -> assertThat(underReplicatedTopics(client)).containsExactly(topic));
+                Await.untilAsserted(
+                        () -> assertThat(underReplicatedTopics(client)).containsExactly(topic));
                 assertThat(describe(client, topic).partitions().get(0).isrNodes())
                         .doesNotContain(follower);
             }

@@ -577,7 +577,9 @@ class KafkaRecordsTest {
                 1,
                 Map.of("cleanup.policy", "compact", "delete.retention.ms", "0", "max.compaction.lag.ms", "1"));
         write(topic, 0, keyed(null));
-        Await.until("the tombstone is removed", () -> batches(read(fetch(topic, at(0, 0))).get(0)).get(0).recordCount() == 0);
+        Await.until(
+                "the tombstone is removed",
+                () -> batches(read(fetch(topic, at(0, 0))).get(0)).get(0).recordCount() == 0);
         write(topic, 0, keyed(Bytes.utf8("value")));
 
         assertThat(batches(read(fetch(topic, at(0, 0))).get(0))).anyMatch(batch -> batch.recordCount() == 1);

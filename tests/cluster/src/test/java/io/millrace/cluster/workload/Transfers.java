@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
@@ -33,16 +33,16 @@ import java.util.stream.IntStream;
  * The transactional workload. It requests transfers at a steady rate, and {@link TransferWorkers} apply them to a
  * ledger with one partition for each account. Meanwhile, it reads the ledger from leaders and followers in turn.
  */
-final class Transfers implements AutoCloseable {
+public final class Transfers implements AutoCloseable {
     /** The workers' group, and the prefix of all topics and transactional ids. */
-    static final String NAME = "transfers";
+    public static final String NAME = "transfers";
 
-    static final String REQUESTS = NAME + "-requests";
-    static final String LEDGER = NAME + "-ledger";
+    public static final String REQUESTS = NAME + "-requests";
+    public static final String LEDGER = NAME + "-ledger";
 
     private static final int PARTITIONS = 3;
     private static final int REQUESTS_PER_BURST = 6;
-    static final long INTERVAL_NANOS = 300_000_000;
+    public static final long INTERVAL_NANOS = 300_000_000;
     /**
      * Kafka's copier exits when it has copied as many records as its input had offsets at its start. These aborted
      * requests keep it running for two hours.
@@ -60,7 +60,7 @@ final class Transfers implements AutoCloseable {
     private volatile boolean closed;
     private long burstIntervalNanos = INTERVAL_NANOS;
 
-    Transfers(Path directory, List<String> addresses, Optional<Path> caFile, long seed, boolean withKafka) {
+    public Transfers(Path directory, List<String> addresses, Optional<Path> caFile, long seed, boolean withKafka) {
         String bootstrap = String.join(",", addresses);
         this.client = LoadUser.client(bootstrap, caFile);
         this.workers = new TransferWorkers(directory, bootstrap, caFile, seed + 1);
@@ -70,7 +70,7 @@ final class Transfers implements AutoCloseable {
     }
 
     /** Creates the topics and starts the clients that process the input. */
-    void start(int replicationFactor) throws IOException, InterruptedException {
+    public void start(int replicationFactor) throws IOException, InterruptedException {
         client.admin().createTopic(REQUESTS, PARTITIONS, replicationFactor);
         client.admin().createTopic(LEDGER, PARTITIONS, replicationFactor);
         workers.supervise(0, false);
@@ -88,16 +88,16 @@ final class Transfers implements AutoCloseable {
     }
 
     /** Sets the time between bursts of requests. Call this before {@link #startInput}. */
-    void setInterval(Duration interval) {
+    public void setInterval(Duration interval) {
         burstIntervalNanos = interval.toNanos();
     }
 
-    void setFaultSpacing(int factor) {
+    public void setFaultSpacing(int factor) {
         workers.setFaultSpacing(factor);
     }
 
     /** Starts the input, and waits until transactions are running. */
-    void startInput() {
+    public void startInput() {
         requester.start();
         IntStream.range(0, PARTITIONS)
                 .forEach(partition -> new Thread(() -> readLive(partition), "ledger-reader-" + partition).start());
@@ -106,19 +106,19 @@ final class Transfers implements AutoCloseable {
     }
 
     /** See {@link TransferWorkers#supervise}. */
-    List<String> supervise(long elapsedMillis, boolean faults) throws IOException, InterruptedException {
+    public List<String> supervise(long elapsedMillis, boolean faults) throws IOException, InterruptedException {
         kafka.ifPresent(KafkaTransactions::supervise);
         return workers.supervise(elapsedMillis, faults);
     }
 
-    void stopFaultsAndInput() throws IOException, InterruptedException {
+    public void stopFaultsAndInput() throws IOException, InterruptedException {
         supervise(0, false);
         stopping = true;
         kafka.ifPresent(KafkaTransactions::stopInput);
     }
 
     /** Waits until the clients have finished, prints a summary, and returns all problems. */
-    List<String> finish() throws InterruptedException {
+    public List<String> finish() throws InterruptedException {
         requester.join();
         if (kafka.isPresent()) {
             kafka.get().startVerifier();
@@ -225,11 +225,11 @@ final class Transfers implements AutoCloseable {
     }
 
     /** Sends a record and ignores the result, because the audit uses only what it reads back. */
-    static void send(Producer producer, String topic, int partition, String value) {
+    public static void send(Producer producer, String topic, int partition, String value) {
         var unused = producer.send(ProducerRecord.of(topic, Bytes.utf8(value)).withPartition(partition));
     }
 
-    static long highWatermark(MillraceClient client, String topic, int partition) {
+    public static long highWatermark(MillraceClient client, String topic, int partition) {
         return client.reader(topic, partition)
                 .offsets(IsolationLevel.READ_UNCOMMITTED)
                 .join()
@@ -237,7 +237,7 @@ final class Transfers implements AutoCloseable {
     }
 
     /** Returns whether a group has no lag in this number of partitions. */
-    static boolean isConsumed(MillraceClient client, String group, int partitions) {
+    public static boolean isConsumed(MillraceClient client, String group, int partitions) {
         return client.admin().describeGroup(group).partitions().stream()
                         .filter(partition -> partition.lag().orElse(-1) == 0)
                         .count()

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -7,15 +7,15 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** The command line of a client process, with a small heap and only the C1 compiler. */
-final class JavaProcess {
+public final class JavaProcess {
     private JavaProcess() {}
 
     /** Returns a builder for a main class of this package. */
-    static ProcessBuilder of(Class<?> main, String... arguments) {
+    public static ProcessBuilder of(Class<?> main, String... arguments) {
         return of(System.getProperty("java.class.path"), main.getName(), List.of(arguments));
     }
 
-    static ProcessBuilder of(String classPath, String main, List<String> arguments) {
+    public static ProcessBuilder of(String classPath, String main, List<String> arguments) {
         List<String> command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
         command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
         command.addAll(List.of("-cp", classPath, main));
@@ -24,7 +24,7 @@ final class JavaProcess {
     }
 
     /** Starts a process that appends all its output to a file. */
-    static Process logged(ProcessBuilder builder, Path log) {
+    public static Process logged(ProcessBuilder builder, Path log) {
         try {
             return builder.redirectErrorStream(true)
                     .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))

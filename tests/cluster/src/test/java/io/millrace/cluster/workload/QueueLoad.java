@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
@@ -45,9 +45,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class QueueLoad implements AutoCloseable {
     /** The name of the group and of the route, and the prefix of all topics. */
-    static final String NAME = "queues";
+    public static final String NAME = "queues";
 
-    static final Duration INTERVAL = Duration.ofMillis(400);
+    public static final Duration INTERVAL = Duration.ofMillis(400);
 
     private static final String JOBS = NAME + "-jobs";
     private static final String ROUTED = NAME + "-routed";
@@ -71,12 +71,12 @@ public final class QueueLoad implements AutoCloseable {
     private volatile boolean closed;
     private Duration interval = INTERVAL;
 
-    QueueLoad(List<String> addresses, Optional<Path> caFile) {
+    public QueueLoad(List<String> addresses, Optional<Path> caFile) {
         this.client = LoadUser.client(String.join(",", addresses), caFile);
     }
 
     /** Creates the topics, the group and the route. */
-    void create(int replicationFactor) {
+    public void create(int replicationFactor) {
         client.admin().createTopic(JOBS, PARTITIONS, replicationFactor);
         client.admin().createTopic(ROUTED, PARTITIONS, replicationFactor);
         client.admin().createTopic(DELAYED, 1, replicationFactor);
@@ -85,11 +85,11 @@ public final class QueueLoad implements AutoCloseable {
     }
 
     /** Sets the time between bursts of jobs, and between delayed messages. Call this before {@link #start}. */
-    void setInterval(Duration interval) {
+    public void setInterval(Duration interval) {
         this.interval = interval;
     }
 
-    void start() {
+    public void start() {
         IntStream.range(0, CONSUMERS).forEach(i -> spawn("queue-consumer-" + i, this::consume));
         spawn("delayed-reader", this::readDelayed);
         inputs.add(spawn("job-producer", this::produce));
@@ -97,7 +97,7 @@ public final class QueueLoad implements AutoCloseable {
         inputs.add(spawn("delayed-canceller", this::scheduleAndCancel));
     }
 
-    void awaitRunning() {
+    public void awaitRunning() {
         await(
                 "a job is delivered, routed and dead-lettered, and a delayed message arrives",
                 () -> !arrivals.isEmpty()
@@ -108,12 +108,12 @@ public final class QueueLoad implements AutoCloseable {
         }
     }
 
-    void stopInput() {
+    public void stopInput() {
         stopping = true;
     }
 
     /** Waits until the brokers have finished their work, prints a summary, and returns all problems. */
-    List<String> finish() throws InterruptedException {
+    public List<String> finish() throws InterruptedException {
         for (Thread input : inputs) {
             input.join();
         }

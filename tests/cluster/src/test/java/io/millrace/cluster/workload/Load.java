@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,7 +27,7 @@ import java.util.concurrent.locks.LockSupport;
  * A workload with one topic and one producer per partition, each sending at a steady rate. It can read the topic back
  * for an audit.
  */
-final class Load implements AutoCloseable {
+public final class Load implements AutoCloseable {
     private static final String TOPIC = "chaos";
     private static final long NANOS_PER_SECOND = 1_000_000_000;
 
@@ -40,12 +40,12 @@ final class Load implements AutoCloseable {
     private ProducerSettings settings = ProducerSettings.DEFAULT;
 
     /** Creates the topic. */
-    Load(List<String> addresses, int partitions, int replicationFactor) {
+    public Load(List<String> addresses, int partitions, int replicationFactor) {
         this(addresses, Optional.empty(), partitions, replicationFactor);
     }
 
     /** Creates the topic, as {@link LoadUser} if there is a CA file. */
-    Load(List<String> addresses, Optional<Path> caFile, int partitions, int replicationFactor) {
+    public Load(List<String> addresses, Optional<Path> caFile, int partitions, int replicationFactor) {
         client = LoadUser.client(String.join(",", addresses), caFile);
         client.admin().createTopic(TOPIC, partitions, replicationFactor);
         for (int partition = 0; partition < partitions; partition++) {
@@ -55,15 +55,15 @@ final class Load implements AutoCloseable {
     }
 
     /** Lets sends outlast an outage whose length depends on the machine. Call this before {@link #start}. */
-    void retryThroughOutages() {
+    public void retryThroughOutages() {
         settings = settings.withDeliveryTimeout(Duration.ofMinutes(10));
     }
 
-    static String topic() {
+    public static String topic() {
         return TOPIC;
     }
 
-    int partitions() {
+    public int partitions() {
         return sent.size();
     }
 
@@ -72,7 +72,7 @@ final class Load implements AutoCloseable {
      *
      * @param recordsPerSecond the total rate of all producers
      */
-    void start(int recordsPerSecond) {
+    public void start(int recordsPerSecond) {
         for (int partition = 0; partition < partitions(); partition++) {
             int ownPartition = partition;
             Thread thread = new Thread(
@@ -119,32 +119,32 @@ final class Load implements AutoCloseable {
     }
 
     /** Returns the number of failed sends by reason. */
-    Map<String, Integer> failures() {
+    public Map<String, Integer> failures() {
         synchronized (failures) {
             return new TreeMap<>(failures);
         }
     }
 
-    int sent() {
+    public int sent() {
         return sent.stream().mapToInt(SentRecords::count).sum();
     }
 
-    int acknowledged() {
+    public int acknowledged() {
         return sent.stream().mapToInt(SentRecords::acknowledged).sum();
     }
 
     /** Returns the records sent to each partition. */
-    List<SentRecords> sentByPartition() {
+    public List<SentRecords> sentByPartition() {
         return List.copyOf(sent);
     }
 
     /** Returns the number of acknowledged records of each partition. */
-    List<Integer> acknowledgedByPartition() {
+    public List<Integer> acknowledgedByPartition() {
         return sent.stream().map(SentRecords::acknowledged).toList();
     }
 
     /** Waits until each partition has acknowledged the given number of additional records. */
-    void awaitAcknowledged(int more) {
+    public void awaitAcknowledged(int more) {
         List<Integer> before = acknowledgedByPartition();
         Await.until("each partition acknowledges records", () -> {
             List<Integer> now = acknowledgedByPartition();
@@ -158,7 +158,7 @@ final class Load implements AutoCloseable {
     }
 
     /** Returns the longest gap in ms, over all partitions, that overlaps the interval. */
-    double longestGapMillis(long beginNanos, long endNanos) {
+    public double longestGapMillis(long beginNanos, long endNanos) {
         return gaps.stream()
                 .mapToDouble(each -> each.longestMillis(beginNanos, endNanos))
                 .max()
@@ -166,7 +166,7 @@ final class Load implements AutoCloseable {
     }
 
     /** Returns the gaps of at least the given length, by partition. */
-    Map<Integer, List<Gaps.Gap>> gapsAtLeast(double millis, long beginNanos, long endNanos) {
+    public Map<Integer, List<Gaps.Gap>> gapsAtLeast(double millis, long beginNanos, long endNanos) {
         Map<Integer, List<Gaps.Gap>> found = new TreeMap<>();
         for (int partition = 0; partition < partitions(); partition++) {
             found.put(partition, gaps.get(partition).atLeast(millis, beginNanos, endNanos));
@@ -175,7 +175,7 @@ final class Load implements AutoCloseable {
     }
 
     /** Stops sending, and waits until every send has been acknowledged or has failed. */
-    void stop() throws InterruptedException {
+    public void stop() throws InterruptedException {
         stopping = true;
         for (Thread thread : threads) {
             thread.join();
@@ -183,7 +183,7 @@ final class Load implements AutoCloseable {
     }
 
     /** Asserts that no record failed or was lost, duplicated or reordered. Call this after sending has stopped. */
-    void assertAuditPasses() {
+    public void assertAuditPasses() {
         assertThat(failures()).isEmpty();
         for (int partition = 0; partition < partitions(); partition++) {
             Audit.Findings found = audit(partition);
@@ -192,7 +192,7 @@ final class Load implements AutoCloseable {
     }
 
     /** Reads and audits all records of a partition. */
-    Audit.Findings audit(int partition) {
+    public Audit.Findings audit(int partition) {
         Audit audit = new Audit(sent.get(partition));
         PartitionReader reader = client.reader(TOPIC, partition);
         long end = reader.offsets().join().latest();

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.cluster.chaos.audit.GroupAudit;
 import io.millrace.cluster.chaos.audit.GroupAudit.Event;
@@ -18,8 +18,8 @@ import java.util.Random;
  * The members of one consumer group, each in its own process. From time to time, one is killed or stopped and later
  * replaced.
  */
-final class GroupMembers implements AutoCloseable {
-    static final String GROUP = "chaos";
+public final class GroupMembers implements AutoCloseable {
+    public static final String GROUP = "chaos";
     private static final long FIRST_MILLIS = 5_000;
     private static final long INTERVAL_MILLIS_MIN = 2_000;
     private static final long INTERVAL_MILLIS_MAX = 9_000;
@@ -53,19 +53,19 @@ final class GroupMembers implements AutoCloseable {
      *
      * @param seed determines which members are killed or stopped, and when
      */
-    GroupMembers(Path directory, List<String> brokers, Optional<Path> caFile, long seed) {
+    public GroupMembers(Path directory, List<String> brokers, Optional<Path> caFile, long seed) {
         this.directory = directory;
         this.brokers = brokers;
         this.caFile = caFile;
         this.random = new Random(seed);
     }
 
-    void setFaultSpacing(int factor) {
+    public void setFaultSpacing(int factor) {
         faultSpacing = factor;
     }
 
     /** Starts the members and waits until every partition has an owner, so that faults hit a running group. */
-    void start(int count, int partitions) throws IOException {
+    public void start(int count, int partitions) throws IOException {
         for (int i = 0; i < count; i++) {
             slots.add(new Slot(spawn()));
         }
@@ -104,7 +104,7 @@ final class GroupMembers implements AutoCloseable {
      * @param faults whether members may be killed or stopped
      * @return descriptions of the actions taken
      */
-    List<String> supervise(long elapsedMillis, boolean faults) throws IOException {
+    public List<String> supervise(long elapsedMillis, boolean faults) throws IOException {
         List<String> actions = new ArrayList<>();
         for (Slot slot : slots) {
             if (slot.restartAtMillis <= elapsedMillis || (!faults && !slot.process.isAlive())) {
@@ -142,7 +142,7 @@ final class GroupMembers implements AutoCloseable {
      * Waits until all acknowledged records are handled. A timeout is not an error here, because the report lists what
      * is missing.
      */
-    void awaitAll(List<SentRecords> sent) {
+    public void awaitAll(List<SentRecords> sent) {
         try {
             Await.until("the group has handled everything", () -> GroupAudit.missing(sent, events()) == 0);
         } catch (AssertionError timeout) {
@@ -168,7 +168,7 @@ final class GroupMembers implements AutoCloseable {
     }
 
     /** Prints the audit results and returns whether the audit passed. */
-    boolean report(List<SentRecords> sent) {
+    public boolean report(List<SentRecords> sent) {
         GroupAudit.Findings found = GroupAudit.of(sent, events());
         System.out.printf("consumers: killed, stopped         %6d %6d%n", kills, stops);
         System.out.printf("consumers: unexpected exits        %6d%n", unexpectedExits);

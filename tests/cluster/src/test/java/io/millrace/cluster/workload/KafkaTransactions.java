@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
@@ -19,12 +19,12 @@ import java.util.concurrent.ConcurrentHashMap;
  * Kafka's unmodified {@code TransactionalMessageCopier} and {@code StreamsEosTest}, as processes. The copier copies
  * partition 0 of the transfer requests, and aborts a third of its transactions.
  */
-final class KafkaTransactions implements AutoCloseable {
+public final class KafkaTransactions implements AutoCloseable {
     /** The application id and the topics that StreamsEosTest uses. The first topic is its input. */
-    static final String APPLICATION = "EosTest";
+    public static final String APPLICATION = "EosTest";
 
-    static final List<String> STREAMS_TOPICS = List.of("data", "echo", "min", "sum");
-    static final String COPY = Transfers.NAME + "-copy";
+    public static final List<String> STREAMS_TOPICS = List.of("data", "echo", "min", "sum");
+    public static final String COPY = Transfers.NAME + "-copy";
 
     private static final int PARTITIONS = 2;
     private static final String COPIER = "copier";
@@ -51,14 +51,14 @@ final class KafkaTransactions implements AutoCloseable {
     private final Map<String, Process> processes = new ConcurrentHashMap<>();
     private final List<String> problems = new ArrayList<>();
 
-    KafkaTransactions(Path directory, String bootstrap, Optional<Path> caFile, MillraceClient client) {
+    public KafkaTransactions(Path directory, String bootstrap, Optional<Path> caFile, MillraceClient client) {
         this.directory = directory;
         this.bootstrap = bootstrap;
         this.caFile = caFile;
         this.client = client;
     }
 
-    void start(int replicationFactor) throws IOException {
+    public void start(int replicationFactor) throws IOException {
         client.admin().createTopic(COPY, 1, replicationFactor);
         STREAMS_TOPICS.forEach(topic -> client.admin().createTopic(topic, PARTITIONS, replicationFactor));
         Files.writeString(file("streams.properties"), STREAMS_PROPERTIES.formatted(bootstrap, file("streams")));
@@ -70,16 +70,15 @@ final class KafkaTransactions implements AutoCloseable {
     }
 
     /** Starts the input of StreamsEosTest, and waits until both tools have written records. */
-    void startInput() {
+    public void startInput() {
         startStreams(RUN);
         for (String topic : List.of(COPY, "echo")) {
-            Await.until(
-                    "Kafka's tools write to " + topic, () -> Transfers.highWatermark(client, topic, 0) > 0);
+            Await.until("Kafka's tools write to " + topic, () -> Transfers.highWatermark(client, topic, 0) > 0);
         }
     }
 
     /** Restarts the copier if it has exited. It does so when it has caught up, or after a long outage. */
-    void supervise() {
+    public void supervise() {
         if (!process(COPIER).isAlive()) {
             if (process(COPIER).exitValue() != 0) {
                 failed(COPIER, "Shutting down after unexpected error");
@@ -88,12 +87,12 @@ final class KafkaTransactions implements AutoCloseable {
         }
     }
 
-    void stopInput() {
+    public void stopInput() {
         process(RUN).destroy();
     }
 
     /** Waits until the application has processed all its input, stops it, and starts the verifier. */
-    void startVerifier() throws InterruptedException {
+    public void startVerifier() throws InterruptedException {
         ProcessCluster.awaitExit(process(RUN));
         Await.until(
                 "StreamsEosTest has committed all its input",
@@ -103,7 +102,7 @@ final class KafkaTransactions implements AutoCloseable {
     }
 
     /** Waits for the verifier, prints a summary, and returns all problems. */
-    List<String> finish() throws InterruptedException {
+    public List<String> finish() throws InterruptedException {
         ProcessCluster.awaitExit(process(VERIFY));
         if (output(PROCESS).contains("EOS-TEST-CLIENT-EXCEPTION")) {
             failed(PROCESS, "EOS-TEST-CLIENT-EXCEPTION");

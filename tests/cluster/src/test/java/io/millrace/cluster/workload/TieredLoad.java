@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicDescription;
@@ -37,7 +37,7 @@ import java.util.stream.Collectors;
  * workloads, whose audits then read from the store. During the faults, it fetches from random offsets on leaders and
  * followers. Each response must match the final log.
  */
-final class TieredLoad implements AutoCloseable {
+public final class TieredLoad implements AutoCloseable {
     private static final Map<String, String> TOPIC_SETTINGS = Map.of(
             "remote.storage.enable", "true",
             "remote.upload.interval.ms", "5000",
@@ -65,7 +65,7 @@ final class TieredLoad implements AutoCloseable {
     private volatile boolean stopping;
 
     /** Starts the store, and configures the brokers, which must not have started. */
-    TieredLoad(Path directory, ProcessCluster cluster, long seed) throws IOException {
+    public TieredLoad(Path directory, ProcessCluster cluster, long seed) throws IOException {
         this.server = SeaweedServer.start(directory.resolve("seaweedfs"));
         this.proxy = new StoreProxy(server.port());
         this.cluster = cluster;
@@ -78,12 +78,12 @@ final class TieredLoad implements AutoCloseable {
                 "MILLRACE_CLEANUP_INTERVAL", "2 s"));
     }
 
-    StoreProxy proxy() {
+    public StoreProxy proxy() {
         return proxy;
     }
 
     /** Tiers all existing topics that are not compacted, and starts to read them. */
-    void start() {
+    public void start() {
         for (TopicDescription topic : client.admin().listTopics(false)) {
             if (!topic.configs().getOrDefault("cleanup.policy", "").contains("compact")) {
                 client.admin().alterTopic(topic.name(), TOPIC_SETTINGS, List.of());
@@ -128,7 +128,7 @@ final class TieredLoad implements AutoCloseable {
     }
 
     /** Stops reading, and waits until every partition has uploaded its present records and has deleted some locally. */
-    void awaitUploads() throws InterruptedException {
+    public void awaitUploads() throws InterruptedException {
         stopping = true;
         reader.join();
         fetches.acquire(FETCHES_IN_FLIGHT_MAX);
@@ -140,7 +140,7 @@ final class TieredLoad implements AutoCloseable {
     }
 
     /** Compares the responses with the final logs, prints a summary, and returns all problems. */
-    List<String> finish() {
+    public List<String> finish() {
         long remoteRecords = 0;
         for (TopicPartition partition : endOffsets.keySet()) {
             long localStart = remote(partition)

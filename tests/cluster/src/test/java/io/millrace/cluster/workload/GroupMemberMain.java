@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
@@ -35,8 +35,8 @@ import java.util.concurrent.TimeUnit;
  * defaults do. It also commits explicitly, so that it can log successful commits. On SIGTERM, it leaves the group
  * gracefully.
  */
-final class GroupMemberMain {
-    static final Duration SESSION = Duration.ofSeconds(10);
+public final class GroupMemberMain {
+    public static final Duration SESSION = Duration.ofSeconds(10);
 
     private static final WorkerSettings WORKERS = WorkerSettings.DEFAULT.withWorkers(2);
     private static final long COMMIT_MILLIS = 1_500;

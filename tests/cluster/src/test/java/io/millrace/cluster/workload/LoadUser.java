@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
@@ -15,14 +15,14 @@ import java.util.List;
 import java.util.Optional;
 
 /** The user of the producers and consumers in a secure run. It has rights only for their own resources. */
-final class LoadUser {
+public final class LoadUser {
     private static final String NAME = "load";
     private static final String PASSWORD = "the password of a test";
 
     private LoadUser() {}
 
     /** Creates the user, and waits until all brokers have its rules. */
-    static void create(ProcessCluster cluster) {
+    public static void create(ProcessCluster cluster) {
         Principal user = Principal.user(NAME);
         Resource topic = Resource.topic(Load.topic());
         Resource kafkaTopic = Resource.topic(KafkaClients.TOPIC);
@@ -60,7 +60,7 @@ final class LoadUser {
     }
 
     /** Returns the properties with which a Kafka client acts as this user. */
-    static String kafkaProperties(Path caFile) {
+    public static String kafkaProperties(Path caFile) {
         return """
                 security.protocol=SASL_SSL
                 ssl.truststore.type=PEM
@@ -73,7 +73,7 @@ final class LoadUser {
     }
 
     /** Returns a client of this user, or an anonymous one if there is no CA file. */
-    static MillraceClient client(String bootstrap, Optional<Path> caFile) {
+    public static MillraceClient client(String bootstrap, Optional<Path> caFile) {
         MillraceClient.Builder builder = MillraceClient.builder().bootstrap(bootstrap);
         caFile.ifPresent(ca -> builder.tls(TlsSettings.trusting(ca)).credentials(Credentials.password(NAME, PASSWORD)));
         return builder.build();

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.ErrorCode;
@@ -23,9 +23,9 @@ import java.util.Set;
  * A worker process. It consumes transfer requests, and commits their ledger entries and their offsets in one
  * transaction. For some requests, a second producer also writes the entries, and aborts.
  */
-final class TransferWorkerMain {
+public final class TransferWorkerMain {
     /** The timeout of sessions and transactions. */
-    static final Duration TIMEOUT = Duration.ofSeconds(6);
+    public static final Duration TIMEOUT = Duration.ofSeconds(6);
 
     private static final int ABORT_EVERY = 20;
     private static final TransactionSettings TRANSACTIONS = TransactionSettings.DEFAULT.withTimeout(TIMEOUT);

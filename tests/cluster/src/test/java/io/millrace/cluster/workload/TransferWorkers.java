@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * The processes that apply transfers. One at a time is killed or paused. A pause may outlast the worker's session and
  * its transaction timeout, so that it resumes as a zombie.
  */
-final class TransferWorkers implements AutoCloseable {
+public final class TransferWorkers implements AutoCloseable {
     private static final int WORKERS = 2;
     private static final long INTERVAL_MILLIS_MIN = 3_000;
     private static final long INTERVAL_MILLIS_MAX = 8_000;
@@ -33,14 +33,14 @@ final class TransferWorkers implements AutoCloseable {
     private int pauses;
     private int exits;
 
-    TransferWorkers(Path directory, String bootstrap, Optional<Path> caFile, long seed) {
+    public TransferWorkers(Path directory, String bootstrap, Optional<Path> caFile, long seed) {
         this.directory = directory;
         this.bootstrap = bootstrap;
         this.caFile = caFile;
         this.random = new Random(seed);
     }
 
-    void setFaultSpacing(int factor) {
+    public void setFaultSpacing(int factor) {
         faultSpacing = factor;
     }
 
@@ -50,7 +50,7 @@ final class TransferWorkers implements AutoCloseable {
      * @param faults whether workers may be killed or paused
      * @return descriptions of the actions taken
      */
-    List<String> supervise(long elapsedMillis, boolean faults) throws IOException, InterruptedException {
+    public List<String> supervise(long elapsedMillis, boolean faults) throws IOException, InterruptedException {
         List<String> actions = new ArrayList<>();
         if (affected != 0 && (!faults || elapsedMillis >= nextChangeMillis)) {
             signal(affected, "CONT");
@@ -101,11 +101,11 @@ final class TransferWorkers implements AutoCloseable {
         }
     }
 
-    boolean hasFailed() {
+    public boolean hasFailed() {
         return exits > 0;
     }
 
-    String summary() {
+    public String summary() {
         return kills + " killed, " + pauses + " paused";
     }
 

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import java.io.StringReader;
 import java.lang.reflect.Field;
@@ -14,7 +14,7 @@ import java.util.Properties;
  * A launcher for those of Kafka's tools that have no option for TLS or SASL. It makes the given properties the defaults
  * of Kafka's clients, and then runs the unmodified tool. Only secure runs use it.
  */
-final class KafkaToolMain {
+public final class KafkaToolMain {
     private static final List<String> CONFIGS =
             List.of("producer.ProducerConfig", "consumer.ConsumerConfig", "admin.AdminClientConfig");
 

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.workload;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -21,12 +21,12 @@ import java.util.concurrent.CopyOnWriteArrayList;
  * Kafka's unmodified {@code VerifiableProducer}, and one {@code VerifiableConsumer} for each group protocol. They are
  * processes, which run from the jars in the directory that the system property {@code kafka.lib} names.
  */
-final class KafkaClients implements AutoCloseable {
-    static final String TOPIC = "chaos-kafka";
+public final class KafkaClients implements AutoCloseable {
+    public static final String TOPIC = "chaos-kafka";
     /** The group protocols, which are also the names of the groups. */
-    static final String CLASSIC = "classic";
+    public static final String CLASSIC = "classic";
 
-    static final String KIP_848 = "consumer";
+    public static final String KIP_848 = "consumer";
 
     private static final String PRODUCER = "producer";
     private static final int PARTITIONS = 3;
@@ -47,14 +47,14 @@ final class KafkaClients implements AutoCloseable {
     /** The producer comes first. */
     private final List<Process> processes = new CopyOnWriteArrayList<>();
 
-    KafkaClients(Path directory, List<String> addresses, Optional<Path> caFile) {
+    public KafkaClients(Path directory, List<String> addresses, Optional<Path> caFile) {
         this.directory = directory;
         this.bootstrap = String.join(",", addresses);
         this.caFile = caFile;
     }
 
     /** Creates the topic, starts the clients, and waits until both groups have committed offsets. */
-    void start(int replicationFactor) throws IOException {
+    public void start(int replicationFactor) throws IOException {
         try (MillraceClient client = LoadUser.client(bootstrap, caFile)) {
             client.admin().createTopic(TOPIC, PARTITIONS, replicationFactor);
         }
@@ -83,7 +83,7 @@ final class KafkaClients implements AutoCloseable {
     }
 
     /** Stops the producer, waits for the consumers to read its records, prints a summary, and returns all problems. */
-    List<String> finish() throws InterruptedException {
+    public List<String> finish() throws InterruptedException {
         List<String> problems = new ArrayList<>();
         if (!processes.stream().allMatch(Process::isAlive)) {
             return List.of("a client has exited; see kafka-*.log");
