@@ -35,6 +35,11 @@ import io.millrace.protocol.Version;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import picocli.CommandLine;
@@ -84,7 +89,7 @@ public final class MillraceCli implements Runnable {
 
     /** Runs one command and returns its exit status. */
     public static int run(Console console, String... args) {
-        CommandLine commandLine = commandLine(console);
+        CommandLine commandLine = commandLineFor(console, args.length == 0 ? "" : args[0]);
         // Help text goes through these writers and is flushed at the end. Data bypasses them.
         PrintWriter out = new PrintWriter(new OutputStreamWriter(console.out(), StandardCharsets.UTF_8));
         PrintWriter err = new PrintWriter(console.err(), true, StandardCharsets.UTF_8);
@@ -102,37 +107,54 @@ public final class MillraceCli implements Runnable {
 
     /** Builds the tree of all commands. */
     public static CommandLine commandLine(Console console) {
-        CommandLine commandLine = new CommandLine(new MillraceCli())
-                .addSubcommand(new LauncherCommands.Quickstart())
-                .addSubcommand(BrokerCommands.commandLine(console))
-                .addSubcommand(new LauncherCommands.Log())
-                .addSubcommand(new LauncherCommands.Recover())
-                .addSubcommand(new LauncherCommands.Simulate())
-                .addSubcommand(TopicCommands.commandLine(console))
-                .addSubcommand(GroupCommands.commandLine(console))
-                .addSubcommand(QueueCommands.commandLine(console))
-                .addSubcommand(DeadLetterCommands.commandLine(console))
-                .addSubcommand(MessageCommands.commandLine(console))
-                .addSubcommand(TransactionCommands.commandLine(console))
-                .addSubcommand(new ProduceCommand(console))
-                .addSubcommand(new ConsumeCommand(console))
-                .addSubcommand(ScheduledCommands.commandLine(console))
-                .addSubcommand(RouteCommands.commandLine(console))
-                .addSubcommand(SchemaCommands.commandLine(console))
-                .addSubcommand(BackupCommands.commandLine(console))
-                .addSubcommand(ClusterCommand.commandLine(console))
-                .addSubcommand(new BenchCommand(console))
-                .addSubcommand(new DemoCommand(console))
-                .addSubcommand(new MirrorCommand(console))
-                .addSubcommand(SecurityCommands.commandLine(console))
-                .addSubcommand(UserCommands.commandLine(console))
-                .addSubcommand(AclCommands.commandLine(console))
-                .addSubcommand(QuotaCommands.commandLine(console))
-                .addSubcommand(new WhoAmICommand(console))
-                .addSubcommand(ContextCommands.commandLine(console))
-                .addSubcommand(new CompletionCommand(console))
-                .addSubcommand(new WaitReadyCommand(console))
-                .addSubcommand(new WaitLeadersCommand(console));
+        return commandLine(console, subcommands(console).values());
+    }
+
+    /** Builds only the named subcommand if that suffices, because picocli takes long to inspect all of them. */
+    private static CommandLine commandLineFor(Console console, String name) {
+        Supplier<Object> named = subcommands(console).get(name);
+        return named == null || name.equals("completion") ? commandLine(console) : commandLine(console, List.of(named));
+    }
+
+    /** Returns the factories of the subcommands by name, in the order of the help text. */
+    static Map<String, Supplier<Object>> subcommands(Console console) {
+        Map<String, Supplier<Object>> all = new LinkedHashMap<>();
+        all.put("quickstart", LauncherCommands.Quickstart::new);
+        all.put("broker", () -> BrokerCommands.commandLine(console));
+        all.put("log", LauncherCommands.Log::new);
+        all.put("recover", LauncherCommands.Recover::new);
+        all.put("simulate", LauncherCommands.Simulate::new);
+        all.put("topic", () -> TopicCommands.commandLine(console));
+        all.put("group", () -> GroupCommands.commandLine(console));
+        all.put("queue", () -> QueueCommands.commandLine(console));
+        all.put("dlq", () -> DeadLetterCommands.commandLine(console));
+        all.put("message", () -> MessageCommands.commandLine(console));
+        all.put("transaction", () -> TransactionCommands.commandLine(console));
+        all.put("produce", () -> new ProduceCommand(console));
+        all.put("consume", () -> new ConsumeCommand(console));
+        all.put("scheduled", () -> ScheduledCommands.commandLine(console));
+        all.put("route", () -> RouteCommands.commandLine(console));
+        all.put("schema", () -> SchemaCommands.commandLine(console));
+        all.put("backup", () -> BackupCommands.commandLine(console));
+        all.put("cluster", () -> ClusterCommand.commandLine(console));
+        all.put("bench", () -> new BenchCommand(console));
+        all.put("demo", () -> new DemoCommand(console));
+        all.put("mirror", () -> new MirrorCommand(console));
+        all.put("security", () -> SecurityCommands.commandLine(console));
+        all.put("user", () -> UserCommands.commandLine(console));
+        all.put("acl", () -> AclCommands.commandLine(console));
+        all.put("quota", () -> QuotaCommands.commandLine(console));
+        all.put("whoami", () -> new WhoAmICommand(console));
+        all.put("context", () -> ContextCommands.commandLine(console));
+        all.put("completion", () -> new CompletionCommand(console));
+        all.put("wait-ready", () -> new WaitReadyCommand(console));
+        all.put("wait-leaders", () -> new WaitLeadersCommand(console));
+        return all;
+    }
+
+    private static CommandLine commandLine(Console console, Collection<Supplier<Object>> subcommands) {
+        CommandLine commandLine = new CommandLine(new MillraceCli());
+        subcommands.forEach(subcommand -> commandLine.addSubcommand(subcommand.get()));
         setVersion(commandLine);
         return commandLine
                 .setColorScheme(new ColorScheme.Builder(Ansi.OFF).build())

@@ -36,6 +36,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -99,6 +100,15 @@ class CliTest {
                         false),
                 args);
         return new Result(status, Bytes.wrap(captured.toByteArray()), Bytes.wrap(err.toByteArray()));
+    }
+
+    @Test
+    void everySubcommandIsListedUnderItsOwnName() {
+        Console console = Console.ofProcess();
+
+        assertThat(MillraceCli.subcommands(console).keySet())
+                .containsExactlyElementsOf(
+                        MillraceCli.commandLine(console).getSubcommands().keySet());
     }
 
     @Test
@@ -606,6 +616,7 @@ class CliTest {
     }
 
     @Test
+    @Tag("slow")
     void waitLeadersWaitsWhileAnyElectionMakesProgress() {
         cluster.createTopic("quickstart", 1);
         cluster.createTopic("orders", 2);
