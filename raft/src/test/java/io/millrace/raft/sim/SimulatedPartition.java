@@ -1,8 +1,8 @@
 package io.millrace.raft.sim;
 
 import io.millrace.protocol.record.RecordBatches;
+import io.millrace.raft.log.LogOffsets;
 import io.millrace.raft.log.LogSlice;
-import io.millrace.raft.log.PartitionOffsets;
 import io.millrace.raft.log.cache.CachedLog;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.message.ReadOutcome;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The simulated partition for one run of a {@link Shell}. Like {@code PartitionActor}, it handles Raft events, produce
- * requests and fetches, using the real {@link PartitionOffsets} and log. Like the metadata replica, it also applies
+ * requests and fetches, using the real {@link LogOffsets} and log. Like the metadata replica, it also applies
  * committed entries from the log to a {@link ObservableStateMachine}. It has its own mailbox, so it can lag behind the Raft
  * member.
  */
@@ -68,7 +68,7 @@ final class SimulatedPartition {
     private final World world;
     private final SplittableRandom random;
     private final CachedLog log;
-    private PartitionOffsets offsets;
+    private LogOffsets offsets;
     private final ObservableStateMachine stateMachine;
     private final OffsetReader offsetReader = OffsetReader.recordBatches();
 
@@ -117,7 +117,7 @@ final class SimulatedPartition {
         this.world = world;
         this.random = random;
         this.log = log;
-        this.offsets = new PartitionOffsets(lastIndex, nextOffset, log.startOffset());
+        this.offsets = new LogOffsets(lastIndex, nextOffset, log.startOffset());
         this.stateMachine = stateMachine;
         stateMachine.onEvent(new RaftEvent.Started(log, lastIndex, nextOffset, start));
         start.ifPresent(this::restore);
@@ -221,7 +221,7 @@ final class SimulatedPartition {
 
     private void onSnapshotInstalled(Snapshot snapshot) {
         long index = snapshot.position().index();
-        offsets = new PartitionOffsets(index, snapshot.nextOffset(), snapshot.nextOffset());
+        offsets = new LogOffsets(index, snapshot.nextOffset(), snapshot.nextOffset());
         offsets.onCommitted(index);
         world.checks.highWatermark(shell.id(), index, offsets.highWatermark());
         applyUpTo = index;

@@ -12,7 +12,7 @@
  *     ├─ SimulatedMember        the state that survives a crash: clock, journal and SimulatedDisk
  *     │  ├─ Shell               one run of a member; does what RaftActor does, around the real RaftCore
  *     │  ├─ SimulatedLogWriter  its disk thread, around the real SegmentedLog; reads use the real CachedLog
- *     │  └─ SimulatedPartition  does what PartitionActor does, around the real PartitionOffsets
+ *     │  └─ SimulatedPartition  does what PartitionActor does, around the real LogOffsets
  *     ├─ SafetyChecks           checks every Property after every event, over the whole history
  *     ├─ History                checks that the clients' observations are linearizable
  *     └─ Trace                  the latest events, drawn by SequenceChart, and a hash of all events

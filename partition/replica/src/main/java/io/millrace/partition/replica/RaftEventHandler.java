@@ -6,7 +6,7 @@ import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
 import io.millrace.partition.routing.ReplicaMessage;
-import io.millrace.raft.log.PartitionOffsets;
+import io.millrace.raft.log.LogOffsets;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
@@ -121,7 +121,7 @@ final class RaftEventHandler {
     private void onStarted(RaftEvent.Started started) {
         state.setLog(started.log());
         leadership.load().setLog(started.log());
-        state.setOffsets(new PartitionOffsets(
+        state.setOffsets(new LogOffsets(
                 started.lastIndex(), started.nextOffset(), started.log().startOffset()));
         started.start().ifPresent(state::startFrom);
         state.skipRecordsThatAreNotStored();
@@ -137,7 +137,7 @@ final class RaftEventHandler {
     }
 
     private void onAppended(List<Entry> entries) {
-        PartitionOffsets offsets = state.offsets();
+        LogOffsets offsets = state.offsets();
         for (Entry entry : entries) {
             state.quorumFlush().onAppended(entry, offsets.commitIndex());
             long before = offsets.logEndOffset();
@@ -163,7 +163,7 @@ final class RaftEventHandler {
 
     private void onSnapshotInstalled(Snapshot snapshot) {
         long index = snapshot.position().index();
-        state.setOffsets(new PartitionOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
+        state.setOffsets(new LogOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
         state.offsets().onCommitted(index);
         producerState.onSnapshotInstalled(snapshot);
         state.startFrom(snapshot);

@@ -17,7 +17,7 @@ import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.FlushPolicy;
-import io.millrace.raft.log.PartitionOffsets;
+import io.millrace.raft.log.LogOffsets;
 import io.millrace.raft.log.RecentFsyncs;
 import io.millrace.raft.log.cache.ReplicaLog;
 import io.millrace.raft.model.EntryType;
@@ -57,7 +57,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
 
     // Both are null until the log is open.
     private @Nullable ReplicaLog log;
-    private @Nullable PartitionOffsets offsets;
+    private @Nullable LogOffsets offsets;
 
     private Role role = Role.FOLLOWER;
     private long term;
@@ -113,7 +113,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         log = opened;
     }
 
-    void setOffsets(PartitionOffsets known) {
+    void setOffsets(LogOffsets known) {
         offsets = known;
     }
 
@@ -129,7 +129,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     }
 
     @Override
-    public PartitionOffsets offsets() {
+    public LogOffsets offsets() {
         return requireOpen(offsets);
     }
 

@@ -39,7 +39,7 @@ class MutatedCoreTest {
     private static final String RECOVERY = "io.millrace.raft.log.LogRecovery";
     private static final String SNAPSHOT_BUILDER = "io.millrace.raft.log.SnapshotBuilder";
     private static final String CACHE = "io.millrace.raft.log.cache.CachedLog";
-    private static final String OFFSETS = "io.millrace.raft.log.PartitionOffsets";
+    private static final String OFFSETS = "io.millrace.raft.log.LogOffsets";
 
     static final List<Mutant> MUTANTS = List.of(
             Mutant.of(

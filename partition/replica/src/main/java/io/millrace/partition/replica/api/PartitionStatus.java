@@ -3,7 +3,7 @@ package io.millrace.partition.replica.api;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.leader.RaftStatus;
-import io.millrace.raft.log.PartitionOffsets;
+import io.millrace.raft.log.LogOffsets;
 import io.millrace.raft.log.cache.ReplicaLog;
 import io.millrace.raft.model.NodeId;
 import java.util.List;
@@ -87,7 +87,7 @@ public record PartitionStatus(
         return running(
                 id,
                 raft,
-                new PartitionOffsets(0, 0, 0),
+                new LogOffsets(0, 0, 0),
                 log,
                 log.startOffset(),
                 0,
@@ -100,7 +100,7 @@ public record PartitionStatus(
     public static PartitionStatus running(
             ReplicaId id,
             RaftStatus raft,
-            PartitionOffsets offsets,
+            LogOffsets offsets,
             ReplicaLog log,
             long logStartOffset,
             long lastStableOffset,

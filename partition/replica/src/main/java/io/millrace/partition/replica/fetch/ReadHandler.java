@@ -26,8 +26,8 @@ import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.raft.log.FileSlice;
 import io.millrace.raft.log.LogCorruption;
+import io.millrace.raft.log.LogOffsets;
 import io.millrace.raft.log.LogSlice;
-import io.millrace.raft.log.PartitionOffsets;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.raft.log.cache.ReplicaLog;
 import io.millrace.raft.message.ReadOutcome;
@@ -72,7 +72,7 @@ public final class ReadHandler {
         ReplicaLog log();
 
         /** Returns the offsets. As for {@link #log()}, the log must be open. */
-        PartitionOffsets offsets();
+        LogOffsets offsets();
 
         /** Returns the first readable offset. It is not tied to the first offset in {@link #log()}. */
         long logStartOffset();

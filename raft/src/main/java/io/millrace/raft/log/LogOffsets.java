@@ -10,7 +10,7 @@ import java.util.OptionalLong;
  * the offsets of earlier entries are unknown. Methods then report that, and the caller looks the offset up in the log
  * and passes it to {@link #resolve}.
  */
-public final class PartitionOffsets {
+public final class LogOffsets {
     /** The offset that follows the entry at {@code index}. */
     private record Mark(long index, long nextOffset) {}
 
@@ -27,7 +27,7 @@ public final class PartitionOffsets {
      * @param nextOffset the offset after that entry
      * @param startOffset the log start offset, which is a lower bound for the high watermark
      */
-    public PartitionOffsets(long lastIndex, long nextOffset, long startOffset) {
+    public LogOffsets(long lastIndex, long nextOffset, long startOffset) {
         marks.add(new Mark(lastIndex, nextOffset));
         highWatermark = startOffset;
     }

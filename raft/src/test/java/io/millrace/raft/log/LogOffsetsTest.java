@@ -10,10 +10,10 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
-class PartitionOffsetsTest {
+class LogOffsetsTest {
     @Example
     void highWatermarkFollowsTheCommitIndexNotTheLogEnd() {
-        PartitionOffsets offsets = new PartitionOffsets(0, 0, 0);
+        LogOffsets offsets = new LogOffsets(0, 0, 0);
         offsets.onAppended(1, 0); // a leader's no-op
         offsets.onAppended(2, 5);
         offsets.onAppended(3, 9);
@@ -25,7 +25,7 @@ class PartitionOffsetsTest {
 
     @Example
     void commitBelowTheRecoveredLogEndIsResolvedFromTheLog() {
-        PartitionOffsets offsets = new PartitionOffsets(10, 100, 0);
+        LogOffsets offsets = new LogOffsets(10, 100, 0);
         assertThat(offsets.onCommitted(8)).isEmpty();
         offsets.resolve(8, 80);
         assertThat(offsets.onCommitted(8)).hasValue(80);
@@ -34,7 +34,7 @@ class PartitionOffsetsTest {
 
     @Example
     void truncationBelowTrackedEntriesIsResolvedFromTheLog() {
-        PartitionOffsets offsets = new PartitionOffsets(10, 100, 0);
+        LogOffsets offsets = new LogOffsets(10, 100, 0);
         assertThat(offsets.onTruncated(7)).isFalse();
         offsets.resolve(6, 60);
         offsets.onAppended(7, 65);
@@ -44,7 +44,7 @@ class PartitionOffsetsTest {
 
     @Example
     void truncatingACommittedEntryFails() {
-        PartitionOffsets offsets = new PartitionOffsets(0, 0, 0);
+        LogOffsets offsets = new LogOffsets(0, 0, 0);
         offsets.onAppended(1, 1);
         offsets.onCommitted(1);
         assertThatThrownBy(() -> offsets.onTruncated(1)).isInstanceOf(IllegalStateException.class);
@@ -59,7 +59,7 @@ class PartitionOffsetsTest {
             model.add(last(model) + random.nextInt(3));
         }
         long committed = 0;
-        PartitionOffsets offsets = new PartitionOffsets(model.size() - 1, last(model), 0);
+        LogOffsets offsets = new LogOffsets(model.size() - 1, last(model), 0);
         for (int step = 0; step < 100; step++) {
             switch (random.nextInt(3)) {
                 case 0 -> {
