@@ -95,19 +95,24 @@
     <!-- JaCoCo adds its agent to this property. -->
     <argLine/>
     <test.heap>1g</test.heap>
-    <!-- More options for the test JVMs. .ci/run sets those that depend on the machine. -->
+    <!-- More options for the test JVMs. -->
     <test.options/>
+    <!-- Huge pages and fewer early collections save about a tenth of the CPU time. Other systems ignore them. -->
+    <test.memory>-XX:+UseParallelGC -Xms256m -XX:MetaspaceSize=256m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off -XX:+DisplayVMOutputToStderr</test.memory>
     <test.processes>1</test.processes>
     <!-- Most tests are too short to gain from C2. With C1 alone, the default code cache of 48 MiB is too small. -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
     <!-- The fast tier. The profiles "full" and "soak" override these. -->
     <test.excludedTags>slow,soak</test.excludedTags>
-    <sim.seeds>50</sim.seeds>
-    <sim.cluster.seeds>10</sim.cluster.seeds>
-    <sim.groups.seeds>40</sim.groups.seeds>
-    <sim.groups.raft.seeds>8</sim.groups.raft.seeds>
+    <sim.seeds>30</sim.seeds>
+    <sim.cluster.seeds>5</sim.cluster.seeds>
+    <sim.groups.seeds>12</sim.groups.seeds>
+    <sim.groups.raft.seeds>5</sim.groups.raft.seeds>
     <sim.transactions.seeds>40</sim.transactions.seeds>
     <sim.tiering.seeds>20</sim.tiering.seeds>
+    <sim.membership.seeds>8</sim.membership.seeds>
+    <sim.compaction.seeds>4</sim.compaction.seeds>
+    <sim.reassignment.seeds>20</sim.reassignment.seeds>
   </properties>
 
   <dependencyManagement>
@@ -805,7 +810,7 @@
         <version>3.5.6</version>
         <configuration>
           <!-- With parallelism 1, the default on two cores, every CompletableFuture.*Async call starts a thread. -->
-          <argLine>@{argLine} -Xmx${test.heap} -XX:+UseParallelGC ${test.compiler} ${test.options} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}"</argLine>
+          <argLine>@{argLine} -Xmx${test.heap} ${test.memory} ${test.compiler} ${test.options} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}"</argLine>
           <excludedGroups>${test.excludedTags}</excludedGroups>
           <systemPropertyVariables>
             <sim.seeds>${sim.seeds}</sim.seeds>
@@ -814,6 +819,11 @@
             <sim.groups.raft.seeds>${sim.groups.raft.seeds}</sim.groups.raft.seeds>
             <sim.transactions.seeds>${sim.transactions.seeds}</sim.transactions.seeds>
             <sim.tiering.seeds>${sim.tiering.seeds}</sim.tiering.seeds>
+            <sim.membership.seeds>${sim.membership.seeds}</sim.membership.seeds>
+            <sim.compaction.seeds>${sim.compaction.seeds}</sim.compaction.seeds>
+            <sim.reassignment.seeds>${sim.reassignment.seeds}</sim.reassignment.seeds>
+            <!-- Otherwise ArchUnit also imports every library class that ours refer to. -->
+            <archunit.resolveMissingDependenciesFromClassPath>false</archunit.resolveMissingDependenciesFromClassPath>
             <!-- A busy machine exceeds Akka's limits of 3 and 5 seconds. -->
             <akka.test.single-expect-default>30 s</akka.test.single-expect-default>
             <akka.actor.testkit.typed.single-expect-default>30 s</akka.actor.testkit.typed.single-expect-default>
@@ -876,6 +886,9 @@
         <sim.groups.seeds>100</sim.groups.seeds>
         <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
         <sim.transactions.seeds>100</sim.transactions.seeds>
+        <sim.membership.seeds>40</sim.membership.seeds>
+        <sim.compaction.seeds>12</sim.compaction.seeds>
+        <sim.reassignment.seeds>100</sim.reassignment.seeds>
       </properties>
     </profile>
     <profile>
@@ -889,6 +902,9 @@
         <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
         <sim.transactions.seeds>2000</sim.transactions.seeds>
         <sim.tiering.seeds>200</sim.tiering.seeds>
+        <sim.membership.seeds>40</sim.membership.seeds>
+        <sim.compaction.seeds>12</sim.compaction.seeds>
+        <sim.reassignment.seeds>100</sim.reassignment.seeds>
       </properties>
     </profile>
     <profile>

@@ -39,6 +39,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests quotas in a broker. A debt of hours and a change of the quota replace all assumptions about time. */
 @Timeout(120)
+@Tag("slow")
 class QuotaTest extends SingleBrokerTestBase {
     private static final Record LARGE =
             Record.newBuilder().setValue(ByteString.copyFrom(new byte[100_000])).build();
@@ -147,7 +148,6 @@ class QuotaTest extends SingleBrokerTestBase {
     }
 
     @Test
-    @Tag("slow")
     void openStreamsWaitAndContinueWhenTheQuotaIsRaised() throws Exception {
         String topic = topicAfterFetchDebt();
         Responses<SubscribeResponse> subscription = new Responses<>();

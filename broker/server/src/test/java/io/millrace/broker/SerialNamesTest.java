@@ -67,6 +67,7 @@ class SerialNamesTest {
         List<String> manifests = new ArrayList<>();
         for (JavaClass type : new ClassFileImporter()
                 .withImportOption(new ImportOption.DoNotIncludeTests())
+                .withImportOption(new ArchitectureTest.NoTestJars())
                 .importPackages(
                         "io.millrace.raft",
                         "io.millrace.partition",

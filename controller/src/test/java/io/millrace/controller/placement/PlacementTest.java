@@ -30,6 +30,7 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
+import org.junit.jupiter.api.Tag;
 
 class PlacementTest {
 
@@ -166,6 +167,7 @@ class PlacementTest {
     }
 
     @Example
+    @Tag("slow")
     void largestTopicIsPlacedEvenlyOnAHundredBrokers() {
         ClusterMetadata metadata = brokers(100);
 

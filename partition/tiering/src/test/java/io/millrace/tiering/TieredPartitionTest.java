@@ -27,12 +27,14 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests of real replicas with the real {@link TieredStorage}. The record at offset n has the timestamp n seconds. */
+@Tag("slow")
 class TieredPartitionTest {
     private static final ActorTestKit KIT = ActorTestKit.create("tiered", RaftFixtures.CONFIG);
 

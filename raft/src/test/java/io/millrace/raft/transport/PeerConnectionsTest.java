@@ -26,6 +26,7 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -321,6 +322,7 @@ class PeerConnectionsTest {
     }
 
     @Test
+    @Tag("slow")
     void slowFrameAndFullQueueDoNotAffectLiveness() throws Exception {
         timeout = SHORT_TIMEOUT;
         TestPeer sender = broker(1);

@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,7 +34,30 @@ class FileRoundTripTest {
      */
     private static final List<String> TOPICS = List.of("commit", "os");
 
+    /** The only test with real brokers in the fast tier. It does not wait for the class archives to be created. */
     @Test
+    void sameBytesAreConsumedAfterKillingTheLeader(@TempDir Path directory) throws IOException, InterruptedException {
+        List<String> lines = numberedLicense().subList(0, 10_000);
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
+            for (int id = 1; id <= 3; id++) {
+                cluster.start(id);
+            }
+            List.of(1, 2, 3).forEach(cluster::awaitReady);
+            Process producer = createTopicAndProduce(cluster, "commit", directory);
+            try (OutputStream pipe = new BufferedOutputStream(producer.getOutputStream())) {
+                write(List.of(pipe), lines.subList(0, 5_000));
+                awaitHighWatermark(cluster, "commit", 1_000);
+                cluster.kill(cluster.awaitLeader("commit", 0));
+                write(List.of(pipe), lines.subList(5_000, lines.size()));
+            }
+            assertAllAcknowledged(producer, "commit", directory);
+
+            assertSameBytes(consume(cluster, "commit", directory.resolve("out")), lines);
+        }
+    }
+
+    @Test
+    @Tag("slow")
     void sameBytesAreConsumedAfterKillingLeaderFollowerAndAllBrokers(@TempDir Path directory)
             throws IOException, InterruptedException {
         List<String> lines = numberedLicense();
@@ -41,13 +65,7 @@ class FileRoundTripTest {
             cluster.startAll();
             List<Process> producers = new ArrayList<>();
             for (String topic : TOPICS) {
-                assertThat(cluster.administer(
-                                "topic", "create", topic, "-p", "1", "-r", "3", "-s", "flush.policy=" + topic))
-                        .matches(result -> result.exitCode() == 0, "topic created");
-                producers.add(cluster.millrace("produce", topic)
-                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                        .redirectError(errorFileOf(topic, directory).toFile())
-                        .start());
+                producers.add(createTopicAndProduce(cluster, topic, directory));
             }
             int sharedLeader = cluster.awaitLeader("commit", 0);
             assertThat(cluster.administer(
@@ -75,14 +93,7 @@ class FileRoundTripTest {
                 cluster.awaitReady(follower);
             }
             for (int i = 0; i < TOPICS.size(); i++) {
-                Process produce = producers.get(i);
-                assertThat(produce.waitFor(Await.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
-                        .isTrue();
-                assertThat(produce.exitValue())
-                        .as(
-                                "every line was acknowledged: %s",
-                                ProcessCluster.tail(errorFileOf(TOPICS.get(i), directory)))
-                        .isZero();
+                assertAllAcknowledged(producers.get(i), TOPICS.get(i), directory);
             }
             assertConsumesSameBytes(cluster, directory, lines);
 
@@ -90,6 +101,23 @@ class FileRoundTripTest {
             cluster.startAll();
             assertConsumesSameBytes(cluster, directory, lines);
         }
+    }
+
+    private static Process createTopicAndProduce(ProcessCluster cluster, String topic, Path directory)
+            throws IOException {
+        assertThat(cluster.administer("topic", "create", topic, "-p", "1", "-r", "3", "-s", "flush.policy=" + topic))
+                .matches(result -> result.exitCode() == 0, "topic created");
+        return cluster.millrace("produce", topic)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(errorFileOf(topic, directory).toFile())
+                .start();
+    }
+
+    private static void assertAllAcknowledged(Process producer, String topic, Path directory)
+            throws InterruptedException {
+        assertThat(ProcessCluster.awaitExit(producer))
+                .as("every line was acknowledged: %s", ProcessCluster.tail(errorFileOf(topic, directory)))
+                .isZero();
     }
 
     private static int followerOfBoth(ProcessCluster cluster) {
@@ -141,14 +169,16 @@ class FileRoundTripTest {
     }
 
     private static void awaitHighWatermarks(ProcessCluster cluster, long offset) {
-        for (String topic : TOPICS) {
-            Await.until("offset " + offset + " of " + topic + " is committed", () -> {
-                int leader = cluster.awaitLeader(topic, 0);
-                return cluster.partition(leader, topic, 0)
-                        .map(json -> json.path("highWatermark").asLong() >= offset)
-                        .orElse(false);
-            });
-        }
+        TOPICS.forEach(topic -> awaitHighWatermark(cluster, topic, offset));
+    }
+
+    private static void awaitHighWatermark(ProcessCluster cluster, String topic, long offset) {
+        Await.until("offset " + offset + " of " + topic + " is committed", () -> {
+            int leader = cluster.awaitLeader(topic, 0);
+            return cluster.partition(leader, topic, 0)
+                    .map(json -> json.path("highWatermark").asLong() >= offset)
+                    .orElse(false);
+        });
     }
 
     private static Path consume(ProcessCluster cluster, String topic, Path to)

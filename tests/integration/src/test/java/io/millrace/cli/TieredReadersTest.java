@@ -48,6 +48,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
@@ -58,6 +59,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** Reads records that are only in a directory store, with every kind of reader. */
 @Timeout(180)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("slow")
 class TieredReadersTest {
     private static final Duration POLL = Duration.ofMillis(100);
     private static final long TIME = System.currentTimeMillis() - 60_000;

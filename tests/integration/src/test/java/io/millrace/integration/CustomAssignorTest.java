@@ -17,11 +17,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests a custom assignor that a user has put on the brokers' class path. */
 @Timeout(120)
+@Tag("slow")
 public class CustomAssignorTest {
     private static final int PARTITIONS = 4;
 

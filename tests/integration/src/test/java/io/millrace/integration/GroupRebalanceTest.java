@@ -23,11 +23,13 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests polling consumers together with the brokers' group coordinators. */
 @Timeout(180)
+@Tag("slow")
 class GroupRebalanceTest {
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 6;

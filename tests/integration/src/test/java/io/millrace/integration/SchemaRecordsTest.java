@@ -42,7 +42,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -179,8 +178,7 @@ class SchemaRecordsTest {
     }
 
     @Test
-    @Tag("rotated")
-    @EnabledIfSystemProperty(named = "rotation", matches = "1/.*", disabledReason = "run with -Drotation=1/1")
+    @Tag("long-1")
     @Order(Integer.MAX_VALUE) // replaces the cluster
     void outageDelaysFiltersAndWritesButLosesNothing() {
         stop();

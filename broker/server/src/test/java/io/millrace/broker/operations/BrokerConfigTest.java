@@ -10,9 +10,11 @@ import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.testing.Await;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests for dynamic broker settings. */
+@Tag("slow")
 class BrokerConfigTest extends SingleBrokerTestBase {
     private static AlterBrokerConfigRequest.Builder config() {
         return AlterBrokerConfigRequest.newBuilder();

@@ -17,11 +17,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests for topics that require or forbid compression. */
+@Tag("slow")
 class CompressionTypesTest extends SingleBrokerTestBase {
     private static final String REPETITIVE = "x".repeat(1_000);
 

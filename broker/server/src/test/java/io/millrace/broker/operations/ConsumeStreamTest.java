@@ -30,11 +30,13 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests the {@code Consume} stream with a real broker. Each test uses its topic's name as the group name. */
 @Timeout(120)
+@Tag("slow")
 class ConsumeStreamTest extends SingleBrokerTestBase {
     private static final class Client implements StreamObserver<ConsumeResponse> {
         private final BlockingQueue<ConsumeResponse> responses = new LinkedBlockingQueue<>();

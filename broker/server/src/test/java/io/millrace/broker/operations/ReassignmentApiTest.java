@@ -16,9 +16,11 @@ import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests for the errors of reassignment requests, on a single broker. */
+@Tag("slow")
 class ReassignmentApiTest extends SingleBrokerTestBase {
     private static int self() {
         return listed().getBroker().getId();

@@ -22,8 +22,10 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class ResultsPerMessageTest extends SingleBrokerTestBase {
     private static final Record TOO_LARGE =
             Record.newBuilder().setValue(ByteString.copyFrom(new byte[MIB])).build();

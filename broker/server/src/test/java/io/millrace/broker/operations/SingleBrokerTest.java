@@ -45,11 +45,13 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** End-to-end tests from the client's socket to the disk, on a single-broker cluster. */
+@Tag("slow")
 class SingleBrokerTest extends SingleBrokerTestBase {
     @Test
     void plainRecordsRoundTrip() {

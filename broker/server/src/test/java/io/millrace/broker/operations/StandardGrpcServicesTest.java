@@ -20,10 +20,12 @@ import io.millrace.protocol.v1.MessageServiceGrpc;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import scala.jdk.javaapi.CollectionConverters;
 
 /** Tests of what generic gRPC tools use: health checks, reflection and plain trailers. */
+@Tag("slow")
 class StandardGrpcServicesTest extends SingleBrokerTestBase {
     private static final String CHECK = "grpc.health.v1.Health/Check";
     private static final int SERVING = 1;

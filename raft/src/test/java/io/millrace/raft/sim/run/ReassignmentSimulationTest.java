@@ -9,6 +9,7 @@ import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.Scenario;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -16,11 +17,12 @@ import org.junit.jupiter.api.Test;
  * and each group must finally reach its target members.
  */
 class ReassignmentSimulationTest {
-    private static final long SEEDS = 100;
+    private static final long SEEDS = Long.getLong("sim.reassignment.seeds", 100);
     private static final long EVENTS = 6_000;
     private static final int THREADS = 2;
 
     @Test
+    @Tag("rotated")
     void groupsReachTheirTargetMembers() throws InterruptedException {
         Simulation simulation = new Simulation(
                 seed -> new SimulatedCluster(

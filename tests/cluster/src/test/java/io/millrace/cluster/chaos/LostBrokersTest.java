@@ -36,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Tag("soak")
 @Order(Integer.MAX_VALUE) // long tests start early; see junit-platform.properties
+@Tag("long-4")
 class LostBrokersTest {
     private static final int PARTITIONS = 6;
     private static final int RECORDS_PER_SECOND = 200;

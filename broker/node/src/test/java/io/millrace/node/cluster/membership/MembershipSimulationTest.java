@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.UnaryOperator;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -27,6 +28,7 @@ class MembershipSimulationTest {
     }
 
     @Test
+    @Tag("rotated")
     void anyConnectedMajorityMakesProgressUnderFrozenFaults() {
         LongStream.range(FIRST_SEED, FIRST_SEED + SEEDS).forEach(seed -> simulate(seed, plan -> plan));
     }

@@ -13,11 +13,13 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.Base64;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the translation of the registry's REST API. JSON is written with single quotes. See also .ci/schemas. */
+@Tag("slow")
 class RegistryEndpointsTest extends SingleBrokerTestBase {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final HttpClient CLIENT =

@@ -98,6 +98,7 @@ public class CompactionSimulationTest {
     }
 
     @Test
+    @Tag("rotated")
     void everyReplicaKeepsTheStateOfTheCommittedRecords() {
         FaultCounts counts = new FaultCounts();
         for (long seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {

@@ -4,6 +4,7 @@ import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.message.MetadataRequestData;
 import io.millrace.shaded.kafka.common.message.MetadataResponseData;
 import io.millrace.testing.Await;
+import io.millrace.testing.Checkout;
 import io.millrace.testing.Ports;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -17,10 +18,10 @@ final class KafkaProcess {
     private static final String SCRIPT =
             """
             set -e
-            MILLRACE_HOME=$(cd .. && pwd)
+            MILLRACE_HOME=$4
             . "$MILLRACE_HOME/bin/lib/kafka.sh"
             download_kafka_tools
-            start_kafka "$@" auto.create.topics.enable=false super.users=User:ANONYMOUS \
+            start_kafka "$1" "$2" "$3" auto.create.topics.enable=false super.users=User:ANONYMOUS \
               authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
               transaction.abort.timed.out.transaction.cleanup.interval.ms=200
             echo started
@@ -54,7 +55,8 @@ final class KafkaProcess {
                             "kafka",
                             directory.toString(),
                             Integer.toString(ports.get(0)),
-                            Integer.toString(ports.get(1)))
+                            Integer.toString(ports.get(1)),
+                            Checkout.ROOT.toString())
                     .redirectError(errors.toFile())
                     .start();
             if (shell.getInputStream().read() < 0) {

@@ -44,12 +44,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that the record APIs authorize each topic, and reveal nothing about the topics that a user may not see. */
 @Timeout(120)
+@Tag("slow")
 class KafkaRecordsAuthorizationTest {
     @Test
     void userSeesAndUsesOnlyGrantedTopics(@TempDir Path directory) throws Exception {

@@ -86,6 +86,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -94,6 +95,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the record APIs of one broker. The numbers refer to the pitfalls that other implementations have met. */
 @Timeout(120)
+@Tag("slow")
 class KafkaRecordsTest {
     private static TestBroker broker;
     private KafkaTestClient client;

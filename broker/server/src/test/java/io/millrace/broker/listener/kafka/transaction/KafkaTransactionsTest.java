@@ -65,6 +65,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -74,6 +75,7 @@ import org.junit.jupiter.api.io.TempDir;
  * pitfalls that other implementations have met.
  */
 @Timeout(120)
+@Tag("slow")
 class KafkaTransactionsTest {
     private static final String END = "end";
 
