@@ -226,14 +226,14 @@ install_archive() {
 }
 
 start_broker() {
-  local id="$1" command=("${BROKER[@]}")
+  local id="$1" java=("${BROKER[@]}")
   write_config "$id"
   rm -f "$(recorded_archive "$id")"
   if [ "$id" -eq "$brokers" ] && needs_archive "$BROKER_ARCHIVE" "$BROKER_JAR"; then
-    command=("${BROKER[0]}" "-XX:ArchiveClassesAtExit=$(recorded_archive "$id")" "${ARCHIVE_LOG[@]}" "${BROKER[@]:1}")
+    java=("${BROKER[0]}" "-XX:ArchiveClassesAtExit=$(recorded_archive "$id")" "${ARCHIVE_LOG[@]}" "${BROKER[@]:1}")
   fi
   # The broker outlives this script and the terminal.
-  nohup "${command[@]}" --config "$(config_file "$id")" </dev/null >"$(console_file "$id")" 2>&1 &
+  nohup "${java[@]}" --config "$(config_file "$id")" </dev/null >"$(console_file "$id")" 2>&1 &
   echo $! >"$(pid_file "$id")"
 }
 
