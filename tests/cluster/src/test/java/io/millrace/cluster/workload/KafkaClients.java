@@ -15,7 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * Kafka's unmodified {@code VerifiableProducer}, and one {@code VerifiableConsumer} for each group protocol. They are
@@ -44,8 +44,7 @@ public final class KafkaClients implements AutoCloseable {
     private final Path directory;
     private final String bootstrap;
     private final Optional<Path> caFile;
-    /** The producer comes first. */
-    private final List<Process> processes = new CopyOnWriteArrayList<>();
+    private final Map<String, Process> processes = new ConcurrentSkipListMap<>();
 
     public KafkaClients(Path directory, List<String> addresses, Optional<Path> caFile) {
         this.directory = directory;
@@ -76,20 +75,25 @@ public final class KafkaClients implements AutoCloseable {
         List<String> command = new ArrayList<>();
         command.addAll(List.of("--bootstrap-server", bootstrap, "--topic", TOPIC, "--command-config", "" + config));
         command.addAll(List.of(arguments));
-        processes.add(JavaProcess.of(System.getProperty("kafka.lib") + "/*", "org.apache.kafka.tools." + tool, command)
+        processes.put(name, JavaProcess.of(System.getProperty("kafka.lib") + "/*", "org.apache.kafka.tools." + tool, command)
                 .redirectOutput(outputOf(name).toFile())
-                .redirectError(directory.resolve("kafka-" + name + ".log").toFile())
+                .redirectError(logOf(name).toFile())
                 .start());
     }
 
     /** Stops the producer, waits for the consumers to read its records, prints a summary, and returns all problems. */
     public List<String> finish() throws InterruptedException {
         List<String> problems = new ArrayList<>();
-        if (!processes.stream().allMatch(Process::isAlive)) {
-            return List.of("a client has exited; see kafka-*.log");
+        processes.forEach((name, process) -> {
+            if (!process.isAlive()) {
+                problems.add(name + " exited with code " + process.exitValue() + ":\n" + ProcessCluster.tail(logOf(name)));
+            }
+        });
+        if (!problems.isEmpty()) {
+            return problems;
         }
-        processes.get(0).destroy();
-        ProcessCluster.awaitExit(processes.get(0));
+        processes.get(PRODUCER).destroy();
+        ProcessCluster.awaitExit(processes.get(PRODUCER));
         List<JsonNode> produced = events(PRODUCER);
         List<JsonNode> acknowledged = KafkaAudit.named("producer_send_success", produced);
         List<JsonNode> failed = KafkaAudit.named("producer_send_error", produced);
@@ -132,12 +136,16 @@ public final class KafkaClients implements AutoCloseable {
         }
     }
 
+    private Path logOf(String name) {
+        return directory.resolve("kafka-" + name + ".log");
+    }
+
     private Path outputOf(String name) {
         return directory.resolve("kafka-" + name + ".jsonl");
     }
 
     @Override
     public void close() {
-        processes.forEach(Process::destroyForcibly);
+        processes.values().forEach(Process::destroyForcibly);
     }
 }
