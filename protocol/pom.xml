@@ -67,6 +67,8 @@
                 <!-- The plugin below would regenerate everything, so it gets the files only after a change. -->
                 <delete dir="${project.build.directory}/proto" quiet="true"/>
                 <mkdir dir="${project.build.directory}/proto"/>
+                <available property="described" file="${project.build.outputDirectory}/META-INF/millrace"/>
+                <delete unless:set="described" file="${project.build.directory}/generated.stamp" quiet="true"/>
                 <uptodate property="generated" targetfile="${project.build.directory}/generated.stamp">
                   <srcresources>
                     <fileset dir="${project.basedir}" includes="pom.xml src/main/proto/**"/>

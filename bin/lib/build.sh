@@ -1,11 +1,11 @@
 # Builds the parts of a source checkout that a script needs, without static analysis. Sourced by the scripts in bin/.
 # shellcheck shell=bash disable=SC2154 # The caller sets MILLRACE_HOME.
 
-# Whether any of the other paths has a file that is newer than the first path, or the first path is missing.
+# Whether the first path is missing, or older than anything in the other paths. A directory shows deletions and renames.
 is_stale() {
   local output="$1"
   shift
-  [ ! -e "$output" ] || [ -n "$(find "$@" -type f -newer "$output" -print 2>/dev/null | head -n 1)" ]
+  [ ! -e "$output" ] || [ -n "$(find "$@" -newer "$output" -print 2>/dev/null | head -n 1)" ]
 }
 
 BUILD_LOCK="$MILLRACE_HOME/target/build.lock"

@@ -220,9 +220,11 @@ needs_archive() {
   [ ! "$1" -nt "$2" ] && { mkdir -p "$ARCHIVE_DIR" && [ -w "$ARCHIVE_DIR" ]; } 2>/dev/null
 }
 
-# Takes two steps, because a move between file systems is not atomic.
+# Takes two steps, because a move between file systems is not atomic. The JVM writes the header last, so one that starts
+# with zeros was interrupted. A truncated archive would crash every later start.
 install_archive() {
-  { [ -f "$1" ] && mv -f "$1" "$2.$$" && mv -f "$2.$$" "$2"; } || true
+  { [ -f "$1" ] && [ -n "$(head -c 4 "$1" | LC_ALL=C tr -d '\0')" ] &&
+    mv -f "$1" "$2.$$" && sync "$2.$$" && mv -f "$2.$$" "$2"; } || true
 }
 
 start_broker() {

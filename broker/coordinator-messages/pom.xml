@@ -32,6 +32,32 @@
     </extensions>
     <plugins>
       <plugin>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- The plugin below does not notice that a .proto file was deleted. -->
+            <id>discard-stale-sources</id>
+            <phase>initialize</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <dependset>
+                  <sources>
+                    <dirset dir="${project.basedir}/src/main/proto"/>
+                    <file file="${project.basedir}/pom.xml"/>
+                    <file file="${project.basedir}/../../pom.xml"/>
+                  </sources>
+                  <targetfileset dir="${project.build.directory}" includes="generated-sources/**"
+                    erroronmissingdir="false"/>
+                </dependset>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <groupId>org.xolstice.maven.plugins</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
         <version>0.6.1</version>

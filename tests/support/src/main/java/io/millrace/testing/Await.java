@@ -18,7 +18,7 @@ import java.util.function.Predicate;
  * {@link AssertionError} that names the condition. Other exceptions of a condition end the wait at once.
  */
 public final class Await {
-    public static final Duration TIMEOUT = Duration.ofMinutes(3);
+    public static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("millrace.await.seconds", 180));
 
     private static final long PAUSE_MILLIS_MAX = 100;
 
