@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.AbstractExecutorService;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ForkJoinWorkerThread;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
@@ -24,6 +25,9 @@ import scala.concurrent.CanAwait;
  */
 final class HandOffExecutor extends AbstractExecutorService {
     private static final Logger LOG = LoggerFactory.getLogger(HandOffExecutor.class);
+
+    /** The default of {@link ForkJoinPool}, for the threads that replace blocked ones. */
+    private static final int THREADS_MAX = 0x7fff;
 
     private final ForkJoinPool pool;
     private final boolean blocks;
@@ -60,7 +64,31 @@ final class HandOffExecutor extends AbstractExecutorService {
                             new LocalTaskSlots(other -> other == this || (blocks && !other.blocks)));
                 },
                 (thread, failure) -> runWithoutLocalSlots(() -> exceptionHandler.uncaughtException(thread, failure)),
-                true);
+                true,
+                parallelism,
+                THREADS_MAX,
+                1,
+                null,
+                Integer.MAX_VALUE,
+                TimeUnit.SECONDS);
+        startAllWorkers(parallelism);
+    }
+
+    /**
+     * A worker that fails to start another one dies, and loses the task that it has just taken. All workers therefore
+     * start now, and never expire.
+     */
+    private void startAllWorkers(int parallelism) {
+        Semaphore started = new Semaphore(0);
+        Semaphore released = new Semaphore(0);
+        for (int i = 0; i < parallelism; i++) {
+            pool.execute(() -> {
+                started.release();
+                released.acquireUninterruptibly();
+            });
+            started.acquireUninterruptibly();
+        }
+        released.release(parallelism);
     }
 
     /** Runs a task so that the tasks it submits go to the pool, not to this thread's local slots. */
