@@ -17,6 +17,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'millrace_broker_stalled{instance="a",stalled_broker="2",cause="disk"}', values: 1x30}
+      - {series: 'millrace_broker_stalled{instance="c",stalled_broker="2",cause="disk"}', values: 1x30}
+    alert_rule_test: [{alertname: MillraceBrokerStalled, eval_time: 0m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MillraceBrokerStalled",severity="critical",stalled_broker="2",cause="disk"}', value: 1}
+
+  - interval: 1m
+    input_series:
       - {series: 'millrace_partitions_offline{job="millrace"}', values: 2x30}
       - {series: 'millrace_partitions_offline{job="healthy"}', values: 0x30}
     alert_rule_test: [{alertname: MillracePartitionsOffline, eval_time: 0m, exp_alerts: []}]

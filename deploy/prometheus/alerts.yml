@@ -11,6 +11,14 @@ groups:
           summary: "Broker {{ $labels.instance }} is down or not ready."
           description: Check its /ready endpoint and its log. Restart it if it has exited.
 
+      - alert: MillraceBrokerStalled
+        expr: max by (job, stalled_broker, cause) (millrace_broker_stalled) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.stalled_broker }} makes no progress, because {{ $labels.cause }}."
+          description: Check its disk and its kernel log. It returns by itself when it makes progress again.
+
       - alert: MillracePartitionsOffline
         expr: max by (job) (millrace_partitions_offline) > 0
         for: 1m

@@ -15,6 +15,7 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.DecisionLog;
+import io.millrace.controller.api.Grant;
 import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.config.BrokerConfiguration;
 import io.millrace.controller.config.ControllerSettings;
@@ -24,6 +25,7 @@ import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataResult;
+import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
@@ -34,6 +36,7 @@ import io.millrace.partition.routing.PeerRouter;
 import java.time.Clock;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.LoggerFactory;
@@ -78,6 +81,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     private final MetadataView view;
     private final BrokerLiveness liveness;
     private final BrokerConfiguration configuration;
+    private final BiPredicate<Grant, SecurityMetadata> confirms;
     private final Clock clock;
 
     /** The settings at startup. Those that can change at run time are read from {@link #configuration}. */
@@ -105,6 +109,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
      * @param replicas routes messages to the partition replicas on all brokers
      * @param view the metadata that the local metadata replica publishes
      * @param clusterId the id in this broker's data directory; the first controller records it in the metadata
+     * @param confirms tests whether a client still has the rights with which a broker accepted its request
      */
     public static Behavior<ControllerCommand> create(
             int brokerId,
@@ -114,9 +119,20 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             BrokerLiveness liveness,
             BrokerConfiguration configuration,
             Supplier<String> clusterId,
+            BiPredicate<Grant, SecurityMetadata> confirms,
             Clock clock) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> new Controller(
-                context, timers, brokerId, replica, replicas, view, liveness, configuration, clusterId, clock)));
+                context,
+                timers,
+                brokerId,
+                replica,
+                replicas,
+                view,
+                liveness,
+                configuration,
+                clusterId,
+                confirms,
+                clock)));
     }
 
     private Controller(
@@ -129,6 +145,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             BrokerLiveness liveness,
             BrokerConfiguration configuration,
             Supplier<String> clusterId,
+            BiPredicate<Grant, SecurityMetadata> confirms,
             Clock clock) {
         super(context);
         context.setLoggerName(Controller.class); // Akka would otherwise name it after the first class that logs
@@ -138,6 +155,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         this.liveness = liveness;
         this.configuration = configuration;
         this.settings = configuration.controller();
+        this.confirms = confirms;
         this.clock = clock;
         MonotonicClock monotonicMillis = new MonotonicClock(clock);
         Supplier<ControllerSettings.ReassignmentSettings> reassignmentSettings =
@@ -304,6 +322,11 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     }
 
     private ControllerResult decide(ControllerCommand.Request request, ClusterMetadata metadata) {
+        if (request instanceof ControllerCommand.OnBehalfOf client) {
+            return confirms.test(client.grant(), metadata.security())
+                    ? decide(client.request(), metadata)
+                    : new ControllerResult.Respond(new ControllerReply.NotAuthorized(client.grant()));
+        }
         LiveBrokers live = liveBrokers(metadata);
         return request instanceof ControllerCommand.RebalanceReplicas rebalance
                 ? replicaBalance.decide(rebalance.mode(), metadata, live, weights(metadata, live))

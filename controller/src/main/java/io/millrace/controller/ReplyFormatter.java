@@ -45,6 +45,8 @@ final class ReplyFormatter {
     private static String rejectionReason(ControllerReply reply) {
         if (reply instanceof ControllerReply.Rejected r) {
             return r.problem();
+        } else if (reply instanceof ControllerReply.NotAuthorized r) {
+            return r.grant().principal() + " is no longer authorized";
         } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.SecurityChangeRejected r) {

@@ -11,6 +11,7 @@ import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.NamedCborSerializer;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.Grant;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderMove;
@@ -31,6 +32,9 @@ import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -59,6 +63,8 @@ class ControlMessagesTest {
             2,
             List.of(List.of(1, 2), List.of(2, 3)),
             new TreeMap<>(Map.of("flush.policy", "os")));
+    private static final Grant GRANT =
+            new Grant(Principal.user("ann"), "10.0.0.1", true, List.of(Operation.DELETE), Resource.topic("orders"));
 
     @AfterAll
     static void stop() {
@@ -89,6 +95,7 @@ class ControlMessagesTest {
                         30_000,
                         REPLY_TO),
                 new ControllerCommand.DeleteTopic("orders", 7, 30_000, REPLY_TO),
+                new ControllerCommand.OnBehalfOf(GRANT, new ControllerCommand.DeleteTopic("orders", 7, 1, REPLY_TO)),
                 new ControllerCommand.RegisterBroker(
                         Optional.empty(), false, "akka://m@h:1#2", Samples.broker(1), 1, REPLY_TO),
                 new ControllerCommand.RegisterBroker(
@@ -126,6 +133,7 @@ class ControlMessagesTest {
     static Stream<ControllerReply> replies() {
         return Stream.of(
                 new ControllerReply.NoSuchRequest(),
+                new ControllerReply.NotAuthorized(GRANT),
                 new ControllerReply.TopicCreated(TOPIC, 9),
                 new ControllerReply.TopicAltered(
                         new TopicMetadata(

@@ -119,6 +119,7 @@ class ControllerLeaderBalanceTest {
             Samples.configuration(() -> ControllerSettings.DEFAULT.withCycle(
                     CYCLE, Optional.of(new BalancerSettings(0.15, 2, SETTLE.toMillis(), 300_000, 15_000)))),
             () -> "c",
+            (grant, security) -> true,
             clock));
     private long topicId;
 

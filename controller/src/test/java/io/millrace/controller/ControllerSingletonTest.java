@@ -86,6 +86,7 @@ class ControllerSingletonTest {
                 liveness,
                 Samples.configuration(() -> ControllerSettings.DEFAULT),
                 () -> UUID.randomUUID().toString(),
+                (grant, security) -> true,
                 Clock.systemUTC());
         CompletableFuture<ControllerSingleton> singleton = new CompletableFuture<>();
         ActorRef<String> parent = KIT.spawn(Behaviors.setup(context -> {

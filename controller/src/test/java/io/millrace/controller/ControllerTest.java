@@ -10,6 +10,7 @@ import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.Grant;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
@@ -26,6 +27,9 @@ import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -89,7 +93,15 @@ class ControllerTest {
     private ClusterMetadata committed = ClusterMetadata.EMPTY;
 
     private final ActorRef<ControllerCommand> controller = KIT.spawn(Controller.create(
-            1, metadata.getRef()::tell, NoReplicas.INSTANCE, view, liveness, configuration, () -> "c", clock));
+            1,
+            metadata.getRef()::tell,
+            NoReplicas.INSTANCE,
+            view,
+            liveness,
+            configuration,
+            () -> "c",
+            (grant, security) -> grant.operations().isEmpty(),
+            clock));
 
     @AfterAll
     static void stop() {
@@ -149,6 +161,23 @@ class ControllerTest {
         assertThat(again.command()).isEqualTo(new MetadataCommand.ClaimController(1, 1, "c"));
         commit(again);
         assertThat(describe().epoch()).isEqualTo(2);
+    }
+
+    @Test
+    void requestOfAClientIsDecidedOnlyIfItsGrantStillHolds() {
+        activate(1, 2, 3);
+        var create = TestCommands.createTopic("orders", 2, 1, List.of(), Map.of(), 10_000, replies.getRef());
+        Principal user = Principal.user("ann");
+        Grant lost = new Grant(user, "10.0.0.1", true, List.of(Operation.CREATE), Resource.topic("orders"));
+
+        controller.tell(new ControllerCommand.OnBehalfOf(lost, create));
+        replies.expectMessage(new ControllerReply.NotAuthorized(lost));
+        metadata.expectNoMessage();
+
+        Grant valid = new Grant(user, "10.0.0.1", true, List.of(), Resource.topic("orders"));
+        controller.tell(new ControllerCommand.OnBehalfOf(valid, create));
+        commit(nextProposal());
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
     }
 
     @Test
@@ -561,7 +590,15 @@ class ControllerTest {
         KIT.stop(controller);
 
         ActorRef<ControllerCommand> next = KIT.spawn(Controller.create(
-                3, metadata.getRef()::tell, NoReplicas.INSTANCE, view, liveness, configuration, () -> "c", clock));
+                3,
+                metadata.getRef()::tell,
+                NoReplicas.INSTANCE,
+                view,
+                liveness,
+                configuration,
+                () -> "c",
+                (grant, security) -> grant.operations().isEmpty(),
+                clock));
         commit(nextClaim());
         MetadataReplica.Propose again = nextProposal();
         assertThat(again.command().epoch()).isEqualTo(2);
@@ -636,7 +673,15 @@ class ControllerTest {
         KIT.stop(controller);
 
         ActorRef<ControllerCommand> next = KIT.spawn(Controller.create(
-                3, metadata.getRef()::tell, NoReplicas.INSTANCE, view, liveness, configuration, () -> "c", clock));
+                3,
+                metadata.getRef()::tell,
+                NoReplicas.INSTANCE,
+                view,
+                liveness,
+                configuration,
+                () -> "c",
+                (grant, security) -> grant.operations().isEmpty(),
+                clock));
         commit(nextClaim());
         long startIndex = committed.appliedIndex() - 1;
         commit(new MetadataCommand.CompleteReassignments(
@@ -690,6 +735,7 @@ class ControllerTest {
                 Samples.configuration(() -> SETTINGS.withReassignments(new ControllerSettings.ReassignmentSettings(
                         moves.checkInterval(), moves.perBrokerMax(), moves.replacementDelay(), true, 3))),
                 () -> "c",
+                (grant, security) -> grant.operations().isEmpty(),
                 clock));
         commit(nextClaim());
         for (int broker = 1; broker <= 3; broker++) {

@@ -2,6 +2,7 @@ package io.millrace.broker;
 
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupLagCache;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityRegistry;
@@ -70,7 +71,7 @@ final class ApiWiring {
         return new Apis.Backend(
                 newAuthenticator(),
                 resources.tls(),
-                new AccessControl(node.authorizer(node.topics::metadata), resources.audit),
+                new AccessControl(node.authorizer(this::currentMetadata), resources.audit),
                 node.quotas,
                 node.metadata::current,
                 resources.metrics::scrape,
@@ -103,6 +104,12 @@ final class ApiWiring {
                 resources.metrics.requests()::recordError);
     }
 
+    /** Throws {@code BROKER_NOT_READY} while the users and ACL rules may be out of date. */
+    private ClusterMetadata currentMetadata() {
+        resources.readiness.require(Readiness.Condition.PROGRESS);
+        return node.topics.metadata();
+    }
+
     private Authenticator newAuthenticator() {
         Optional<BrokerTls> tls = resources.tls();
         if (tls.isEmpty()) {
@@ -116,7 +123,7 @@ final class ApiWiring {
                 settings.security(),
                 new ClusterAuthenticator.Sources(
                         () -> node.metadata.current().security(),
-                        () -> resources.readiness.require(Readiness.Condition.METADATA),
+                        this::currentMetadata,
                         tls.get()::principalOf,
                         tls.get().revocations()::contains,
                         System::currentTimeMillis,
@@ -135,6 +142,15 @@ final class ApiWiring {
                 .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
                 .toList());
         checks.add(coordinators.backgroundWork::findings);
+        checks.add(() -> resources.progress.problems().entrySet().stream()
+                .map(broker -> new Finding(
+                        broker.getValue().isWithdrawn() ? Problem.BROKER_WITHDRAWN : Problem.BROKER_STALLED,
+                        "broker " + broker.getKey(),
+                        broker.getValue().problem()))
+                .toList());
+        checks.add(() -> resources.auditOutput.stalledDestinations().stream()
+                .map(name -> new Finding(Problem.LOGGING_STALLED, "broker " + settings.brokerId(), name + " hangs"))
+                .toList());
         checks.add(() -> TieringHealth.findings(
                 settings.brokerId(),
                 node.metadata.current(),

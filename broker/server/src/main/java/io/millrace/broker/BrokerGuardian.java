@@ -34,6 +34,7 @@ import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.FrequentCheck;
 import io.millrace.partition.replica.remote.TieringCheck;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.runtime.JournalOutOfSpace;
 import io.millrace.requests.Apis;
@@ -130,6 +131,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             node.startReplicaManager();
         }
         subscribeToEvents();
+        var unused = readiness.whenReady().thenRun(() -> resources.progress.onReady(system.executionContext()));
         ApiWiring api = new ApiWiring(context, resources, node, coordinators);
         this.health = api.health;
         bindListeners(api.apis);
@@ -342,7 +344,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         long nowMillis = node.clocks.retentionMillis(brokerCount);
         CompactionCheck check = new CompactionCheck(node.compaction, nowMillis);
         var events = getContext().getSystem().eventStream();
-        if (tick == Tick.FREQUENT_CHECK) {
+        // On a full disk, deleted records must not wait minutes for the check that frees their segment.
+        if (tick == Tick.FREQUENT_CHECK && node.diskReport.space() == DiskSpace.NORMAL) {
             events.tell(new EventStream.Publish<>(new FrequentCheck(check)));
         } else {
             events.tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));

@@ -262,7 +262,7 @@ final class NodeWiring {
 
     private ReplicaContext replicaContext(PeerRouter router) {
         return new ReplicaContext(
-                Disk.in(resources.dataDirectory.replicas(), diskReport::space),
+                Disk.in(resources.dataDirectory.replicas(), diskReport::space, resources.diskOperations::track),
                 openLogs,
                 ledPartitions,
                 settings.raft(),
@@ -286,6 +286,8 @@ final class NodeWiring {
                 liveness,
                 liveSettings,
                 resources::clusterId,
+                (grant, security) ->
+                        new AclAuthorizer(settings.security().superUsers(), () -> security).confirms(grant),
                 Clock.systemUTC());
     }
 

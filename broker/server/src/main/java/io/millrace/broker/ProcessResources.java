@@ -11,6 +11,7 @@ import io.millrace.node.cluster.BootstrapService;
 import io.millrace.node.cluster.EarlyProbes;
 import io.millrace.node.cluster.membership.AkkaMembers;
 import io.millrace.node.cluster.membership.RejoinPolicy;
+import io.millrace.node.cluster.progress.ProgressMonitor;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.security.audit.AuditLog;
@@ -19,6 +20,7 @@ import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.NativeLibraries;
 import io.millrace.raft.journal.JournalFsyncListener;
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.transport.PeerId;
 import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.requests.health.Readiness;
@@ -35,9 +37,12 @@ final class ProcessResources implements AutoCloseable {
     final BrokerListeners listeners;
     final BootstrapService bootstrap;
     final BrokerMetrics metrics;
+    final AuditOutput auditOutput;
     final AuditLog audit;
+    final ProgressMonitor progress;
     final RedoLog redoLog;
     final BrokerTiering tiering;
+    final DiskOperations diskOperations = new DiskOperations();
     final EarlyProbes earlyProbes = new EarlyProbes();
     final Readiness readiness = new Readiness();
     final ManagementBackend management = new ManagementBackend();
@@ -67,22 +72,34 @@ final class ProcessResources implements AutoCloseable {
             earlyProbes.start(settings, dataDirectory, tls); // starts the bootstrap delay, so slow steps belong below
             this.metrics = new BrokerMetrics(settings.metricsTopicsMax());
             closers.push(metrics::close);
-            this.redoLog = dataDirectory.startRedoLog(settings.redoLogBytes(), metrics.replicas()::fsynced);
+            this.redoLog =
+                    dataDirectory.startRedoLog(settings.redoLogBytes(), metrics.replicas()::fsynced, diskOperations);
             closers.push(redoLog::close);
             metrics.registerRedoLog(redoLog);
-            AuditOutput auditOutput = AuditOutput.open(settings.security().auditFile());
+            this.auditOutput = AuditOutput.open(settings.security().auditFile());
             closers.push(auditOutput::close);
-            this.audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
+            this.audit = new AuditLog(settings.brokerId(), auditOutput, metrics.requests()::recordDenial);
             closers.push(audit::flush);
             this.listeners = BrokerListeners.open(settings, this::clusterId, tls);
             closers.push(listeners::close);
             listeners.enforceRevocations(metadata);
+            this.progress = new ProgressMonitor(
+                    new ProgressMonitor.Sources(dataDirectory, diskOperations, listeners.peers(), metadata),
+                    settings.cluster().stallTimeout(),
+                    this::setWithdrawn);
+            closers.push(progress::close);
+            metrics.registerProgress(progress::problems, auditOutput::droppedLines);
             this.bootstrap = new BootstrapService(
                     settings, dataDirectory, tls(), listeners.peers().self(), liveness);
         } catch (RuntimeException e) {
             close();
             throw e;
         }
+    }
+
+    private void setWithdrawn(Optional<String> reason) {
+        reason.ifPresentOrElse(any -> readiness.withdraw(), () -> readiness.markMet(Readiness.Condition.PROGRESS));
+        listeners.clients().connections().setWithdrawn(reason);
     }
 
     /** Returns the objects that Akka passes to the extensions that it creates itself. */
@@ -94,7 +111,7 @@ final class ProcessResources implements AutoCloseable {
                 management,
                 bootstrap,
                 listeners.limits(),
-                new JournalFsyncListener(metrics::recordJournalFsync));
+                new JournalFsyncListener(metrics::recordJournalFsync, diskOperations));
         return tls().map(
                         tls -> setup.and(ArteryTls.setup(tls, listeners.limits().clusterHandshakes())))
                 .orElse(setup);

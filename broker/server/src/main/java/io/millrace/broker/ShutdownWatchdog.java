@@ -2,6 +2,7 @@ package io.millrace.broker;
 
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
+import io.millrace.broker.logging.Logging;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -60,8 +61,10 @@ final class ShutdownWatchdog {
             if (betweenRuns
                     || (broker != null && broker.awaitTermination().kind() == Broker.Termination.Kind.STOPPED)) {
                 LoggerFactory.getLogger(Broker.class).info("Stopped");
+                Logging.flush();
                 Runtime.getRuntime().halt(0);
             }
+            Logging.flush();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -71,8 +74,13 @@ final class ShutdownWatchdog {
         try {
             var unused = broker.whenTerminated().toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (Exception e) {
-            System.err.println("millrace: the graceful shutdown took longer than " + timeout.toMillis()
-                    + " ms (millrace.shutdown-timeout); halting now. No acknowledged records are lost");
+            String message = "millrace: the graceful shutdown took longer than " + timeout.toMillis()
+                    + " ms (millrace.shutdown-timeout); halting now. No acknowledged records are lost";
+            Logging.flush();
+            // The standard error may be what hangs.
+            CompletableFuture.runAsync(() -> System.err.println(message), task -> new Thread(task).start())
+                    .completeOnTimeout(null, 1, TimeUnit.SECONDS)
+                    .join();
             Runtime.getRuntime().halt(Main.EXIT_REFUSED);
         }
     }

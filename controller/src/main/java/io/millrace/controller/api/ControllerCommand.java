@@ -1,8 +1,11 @@
 package io.millrace.controller.api;
 
 import akka.actor.typed.ActorRef;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.databind.annotation.JsonTypeIdResolver;
 import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.SerialName;
+import io.millrace.common.serialization.SerialNameResolver;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.liveness.BrokerLiveness;
@@ -36,6 +39,25 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     /** A request that, in a dry run, changes nothing and gets the reply that it would otherwise get. */
     sealed interface Validatable extends Request {
         boolean dryRun();
+    }
+
+    /** A client's request. Replies: those of the request, and {@link ControllerReply.NotAuthorized}. */
+    @SerialName("controller.on-behalf-of")
+    record OnBehalfOf(
+            Grant grant,
+            @JsonTypeInfo(use = JsonTypeInfo.Id.CUSTOM, include = JsonTypeInfo.As.WRAPPER_OBJECT)
+                    @JsonTypeIdResolver(SerialNameResolver.class)
+                    Request request)
+            implements Request {
+        @Override
+        public long timeoutMillis() {
+            return request.timeoutMillis();
+        }
+
+        @Override
+        public ActorRef<ControllerReply> replyTo() {
+            return request.replyTo();
+        }
     }
 
     /**

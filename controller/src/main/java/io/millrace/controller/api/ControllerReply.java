@@ -207,6 +207,10 @@ public sealed interface ControllerReply extends JacksonSerializable {
     @SerialName("controller-reply.security-change-rejected")
     record SecurityChangeRejected(SecurityRejection reason) implements ControllerReply {}
 
+    /** The client has lost a right of this grant, or no longer exists. */
+    @SerialName("controller-reply.not-authorized")
+    record NotAuthorized(Grant grant) implements ControllerReply {}
+
     @SerialName("controller-reply.wrong-cluster")
     record WrongCluster(String expected, String actual) implements ControllerReply {}
 

@@ -31,6 +31,9 @@ public final class DecisionLog {
 
     /** Returns a short description of a request. */
     public static String describe(ControllerCommand.Request request) {
+        if (request instanceof ControllerCommand.OnBehalfOf client) {
+            return describe(client.request());
+        }
         if (request instanceof ControllerCommand.CreateTopic create) {
             return (create.dryRun() ? "dry run: " : "") + "create topic " + create.name() + ", partitions "
                     + create.partitions() + ", replication factor " + create.replicationFactor()

@@ -405,6 +405,10 @@ public final class RaftCore {
         return Math.max(state.nowMillis(), Math.min(election.deadlineMillis(), reads.deadlineMillis()));
     }
 
+    public long lastIndex() {
+        return log.lastIndex();
+    }
+
     public long commitIndex() {
         return log.commitIndex();
     }

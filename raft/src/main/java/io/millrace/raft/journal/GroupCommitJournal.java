@@ -18,7 +18,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.FutureConverters;
 
@@ -59,20 +58,14 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         } catch (IOException e) {
             throw new UncheckedIOException("cannot open the journal in " + directory, e);
         }
-        LongConsumer onFsync = context()
+        Consumer<Runnable> observer = context()
                 .system()
                 .settings()
                 .setup()
                 .get(JournalFsyncListener.class)
-                .<LongConsumer>map(listener -> listener::onFsync)
-                .orElse(nanos -> {});
-        this.commits = new GroupCommit(
-                changes -> {
-                    long startNanos = System.nanoTime();
-                    db.write(changes);
-                    onFsync.accept(System.nanoTime() - startNanos);
-                },
-                blocking);
+                .<Consumer<Runnable>>map(listener -> listener::observe)
+                .orElse(Runnable::run);
+        this.commits = new GroupCommit(changes -> observer.accept(() -> db.write(changes)), blocking);
     }
 
     @Override

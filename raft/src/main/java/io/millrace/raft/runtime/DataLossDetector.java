@@ -16,6 +16,7 @@ import java.util.function.LongSupplier;
  * older     entries         journal tail lost: a term is always journaled before its entries are written
  * present   never created   log lost: the log is created durably before the first journal write
  * present   corrupted       part of the log lost
+ * present   incomplete      acknowledged entries may be lost, because the redo log was corrupt
  * present   present         nothing lost
  * </pre>
  * A journal lost before the log has its first entry goes undetected. At most a vote is forgotten in that case.
@@ -28,6 +29,8 @@ final class DataLossDetector {
     enum LogState {
         NEVER_CREATED,
         PRESENT,
+        /** Intact, but it may end before an entry that it has acknowledged. */
+        INCOMPLETE,
         /** Corrupted, and quarantined so that a new log can be created. */
         CORRUPTED
     }
@@ -58,7 +61,7 @@ final class DataLossDetector {
         return Optional.of(HardState.recovering(
                 term,
                 term == journal.term() ? journal.vote() : Optional.empty(),
-                journalIsEmpty || journalIsTruncated
+                journalIsEmpty || journalIsTruncated || logState == LogState.INCOMPLETE
                         ? incarnations.getAsLong()
                         : HardState.nextIncarnation(journal.incarnation())));
     }

@@ -65,6 +65,11 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         INSTANCE
     }
 
+    /** Removes the log's {@link io.millrace.raft.log.redo.LossMark}. */
+    enum ClearLossMark implements Command {
+        INSTANCE
+    }
+
     /** Creates the log if none exists. */
     enum Create implements Command {
         INSTANCE
@@ -150,6 +155,8 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         /** Deletes the producer state snapshots, which do not describe the entries that follow a reset. */
         void deleteProducerSnapshots() throws IOException;
 
+        default void clearLossMark() throws IOException {}
+
         /** Quarantines the log, which must be closed. */
         void quarantine() throws IOException;
     }
@@ -226,6 +233,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
                 .onMessage(StoreChunk.class, this::onStoreChunk)
                 .onMessage(TruncatePrefix.class, this::onTruncatePrefix)
                 .onMessageEquals(Roll.INSTANCE, () -> change(epoch, SegmentedLog::roll))
+                .onMessageEquals(ClearLossMark.INSTANCE, () -> change(epoch, open -> location.clearLossMark()))
                 .onMessage(SetPolicy.class, this::onSetPolicy)
                 .onMessage(SetSegmentBytes.class, size -> change(epoch, open -> open.setSegmentBytes(size.bytes())))
                 .onMessageEquals(Flush.INSTANCE, this::onFlush)

@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.persistence.typed.PersistenceId;
+import akka.persistence.typed.RecoveryCompleted;
 import akka.persistence.typed.RecoveryFailed;
 import akka.persistence.typed.SnapshotSelectionCriteria;
 import akka.persistence.typed.javadsl.CommandHandler;
@@ -20,6 +21,7 @@ import akka.persistence.typed.javadsl.SignalHandler;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SnapshotBuilder;
+import io.millrace.raft.log.redo.LossMark;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.Storage;
@@ -44,8 +46,8 @@ import org.jspecify.annotations.Nullable;
  * between to {@link RaftMember}.
  *
  * <p>Term and vote are the actor's persistent state. Messages that depend on them are sent only after they are
- * journaled, because Akka Persistence runs {@code thenRun} after the write and stashes later commands until then. A
- * {@link LogWriter} writes the log concurrently with replication.
+ * journaled, because Akka Persistence runs {@code thenRun} after the write. Later commands wait in a
+ * {@link CommandBuffer} until then. A {@link LogWriter} writes the log concurrently with replication.
  */
 public final class RaftActor extends EventSourcedBehavior<RaftCommand, PersistedHardState, PersistedHardState> {
 
@@ -63,13 +65,19 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     /** With fewer other members, the remaining ones do not form a quorum. */
     private static final int REBUILD_PEERS_MIN = 2;
 
+    private static final String SOLE_COPY_INCOMPLETE = "it may lack acknowledged records, because the redo log was"
+            + " corrupt, and it has no other replica. To continue without them, stop the broker and run"
+            + " 'millrace log accept-loss DATA_DIR'";
+
     private static final SecureRandom SECURE_RANDOM = new SecureRandom();
 
     private final ActorContext<RaftCommand> actor;
     private final TimerScheduler<RaftCommand> timers;
+    private final CommandBuffer buffer;
     private final RaftGroup group;
     private final RaftContext context;
     private final ActorRef<RaftEvent> owner;
+    private final DiskLogLocation location = new DiskLogLocation();
     private final ActorRef<LogWriter.Command> writer;
 
     /** Null until the journal is replayed and the log is open. */
@@ -83,13 +91,16 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
      * @param owner receives the events that its state machine needs; see {@link RaftEvent}
      */
     public static Behavior<RaftCommand> create(RaftGroup group, RaftContext context, ActorRef<RaftEvent> owner) {
-        return Behaviors.setup(
-                actor -> Behaviors.withTimers(timers -> new RaftActor(actor, timers, group, context, owner)));
+        return Behaviors.setup(actor -> Behaviors.withTimers(timers -> {
+            CommandBuffer buffer = new CommandBuffer(actor.getSelf(), owner);
+            return Behaviors.intercept(() -> buffer, new RaftActor(actor, timers, buffer, group, context, owner));
+        }));
     }
 
     private RaftActor(
             ActorContext<RaftCommand> actor,
             TimerScheduler<RaftCommand> timers,
+            CommandBuffer buffer,
             RaftGroup group,
             RaftContext context,
             ActorRef<RaftEvent> owner) {
@@ -97,12 +108,13 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 "raft|" + group.id().group() + "@" + group.id().brokerId())); // part of a file name
         this.actor = actor;
         this.timers = timers;
+        this.buffer = buffer;
         this.group = group;
         this.context = context;
         this.owner = owner;
         this.writer = actor.spawn(
                 LogWriter.create(
-                        new DiskLogLocation(),
+                        location,
                         context.log().flush(),
                         actor.messageAdapter(LogWriter.Event.class, FromLog::new),
                         context.metrics()::fsynced),
@@ -113,9 +125,12 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
 
     /** Used on the writer's thread. Quarantines a corrupted log if it can be rebuilt from other members. */
     private final class DiskLogLocation implements LogWriter.LogLocation {
+        private volatile LossMark lossMark = LossMark.NONE;
+
         @Override
         public LogWriter.Event open() throws IOException {
             Storage storage = context.disk().storageOf(group.id());
+            lossMark = LossMark.read(storage);
             if (!SegmentedLog.exists(storage)) {
                 return new LogWriter.Absent(LogState.NEVER_CREATED);
             }
@@ -164,6 +179,11 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         }
 
         @Override
+        public void clearLossMark() throws IOException {
+            LossMark.clear(context.disk().storageOf(group.id()));
+        }
+
+        @Override
         public void quarantine() throws IOException {
             context.disk().quarantine(group.id());
         }
@@ -199,6 +219,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     @Override
     public SignalHandler<PersistedHardState> signalHandler() {
         return newSignalHandlerBuilder()
+                .onSignal(RecoveryCompleted.instance(), state -> buffer.resume())
                 .onSignal(
                         RecoveryFailed.class,
                         (state, failed) ->
@@ -285,13 +306,13 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 || command instanceof RaftCommand.Campaign
                 || command instanceof RaftCommand.GetStatus
                 || isFromCandidate(command)) {
-            return Effect().stash();
+            buffer.defer(command);
         }
         return Effect().none(); // peers retransmit
     }
 
     /**
-     * Pre-vote requests are stashed during startup. Otherwise the candidate would retry only after an election timeout,
+     * Pre-vote requests are deferred during startup. Otherwise the candidate would retry only after an election timeout,
      * which would dominate the time until a new group is usable.
      */
     private static boolean isFromCandidate(RaftCommand command) {
@@ -301,9 +322,14 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     private Effect<PersistedHardState, PersistedHardState> onOpened(PersistedHardState state, LogWriter.Opened opened) {
         if (opened.created()) {
             start(state, opened);
-            return Effect().unstashAll();
+            return Effect().none();
         }
-        return checkForDataLoss(state, LogState.PRESENT, opened);
+        if (location.lossMark == LossMark.NONE || group.id().isMetadata()) { // The metadata does not use the redo log.
+            return checkForDataLoss(state, LogState.PRESENT, opened);
+        } else if (location.lossMark == LossMark.SUSPECTED && group.otherMembers() == 0) {
+            return fail(new LogWriter.Failed(SOLE_COPY_INCOMPLETE, false));
+        }
+        return checkForDataLoss(state, LogState.INCOMPLETE, opened);
     }
 
     /** Starts with the journaled hard state, or with a replacement if data loss is detected. */
@@ -314,7 +340,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 state.toHardState(), found, last, group.isBootstrapMember(), () -> SECURE_RANDOM.nextLong() | 1);
         if (replacement.isEmpty()) {
             startOrCreateLog(state, opened);
-            return Effect().unstashAll();
+            return Effect().none();
         }
         if (group.otherMembers() == 0 && opened != null && last.index() > 0) {
             readConfiguration(replacement.get(), opened);
@@ -333,17 +359,18 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                             group.id(),
                             isEmpty
                                     ? "has no local data (it was reassigned back to this broker, or the disk was lost)"
-                                    : "has lost its journal or its log");
+                                    : "has lost its journal, its log or a part of it");
         }
         return persistAndStart(replacement.get(), opened);
     }
 
     private Effect<PersistedHardState, PersistedHardState> persistAndStart(
             HardState hardState, LogWriter.@Nullable Opened opened) {
-        return Effect()
-                .persist(PersistedHardState.of(hardState))
-                .thenRun((PersistedHardState state) -> startOrCreateLog(state, opened))
-                .thenUnstashAll();
+        buffer.pause();
+        return Effect().persist(PersistedHardState.of(hardState)).thenRun((PersistedHardState state) -> {
+            buffer.resume();
+            startOrCreateLog(state, opened);
+        });
     }
 
     private void startOrCreateLog(PersistedHardState state, LogWriter.@Nullable Opened opened) {
@@ -386,7 +413,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         // The lost vote does not matter. Either there is no other voter, or there is one joining voter, which is needed
         // for any quorum and remembers its own vote. However, this member may have been leader in the term after its
         // last entry and sent that voter entries that it never flushed. So skip that term.
-        actor.getLog().warn("{} has lost its journal; continuing with its log", group.id());
+        actor.getLog().warn("{} has lost its journal or its last entries; continuing with its log", group.id());
         HardState recovered = new HardState(
                 read.replacement().term() + 1,
                 Optional.empty(),
@@ -397,7 +424,11 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     }
 
     private void start(PersistedHardState state, LogWriter.Opened found) {
-        member = new RaftMember(actor, timers, Effect(), group, context, owner, writer, state, found);
+        member = new RaftMember(actor, timers, Effect(), buffer, group, context, owner, writer, state, found);
+        buffer.redeliverDeferred();
+        if (location.lossMark != LossMark.NONE) {
+            writer.tell(LogWriter.ClearLossMark.INSTANCE); // The journal now shows the loss.
+        }
     }
 
     private Effect<PersistedHardState, PersistedHardState> fail(LogWriter.Failed failed) {

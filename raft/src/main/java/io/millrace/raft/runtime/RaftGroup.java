@@ -4,9 +4,11 @@ import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Payload;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.snapshot.StateMachine;
 import java.io.IOException;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -18,6 +20,7 @@ import java.util.function.Supplier;
  * @param otherMembers the current number of other members, from which lost data can be rebuilt
  * @param offsets reads the offsets from this group's entries
  * @param stateMachines creates empty state machines for building snapshots
+ * @param recordsUseReserve tests whether the payload of a {@code DATA} entry may use the disk reserve
  */
 public record RaftGroup(
         MemberId id,
@@ -26,7 +29,8 @@ public record RaftGroup(
         int otherMembers,
         OffsetReader offsets,
         Supplier<StateMachine> stateMachines,
-        DerivedFiles derivedFiles) {
+        DerivedFiles derivedFiles,
+        Predicate<Payload> recordsUseReserve) {
 
     /** The files that the owner of the group computes from the log and keeps in the log's directory. */
     @FunctionalInterface
@@ -43,7 +47,15 @@ public record RaftGroup(
             int otherMembers,
             OffsetReader offsets,
             Supplier<StateMachine> stateMachines) {
-        this(id, bootstrapMembership, hasOriginalDisk, otherMembers, offsets, stateMachines, storage -> {});
+        this(
+                id,
+                bootstrapMembership,
+                hasOriginalDisk,
+                otherMembers,
+                offsets,
+                stateMachines,
+                storage -> {},
+                records -> false);
     }
 
     NodeId self() {

@@ -10,6 +10,7 @@ import io.millrace.raft.core.RaftCore;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.cache.CachedLog;
+import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.CommandResult;
@@ -18,7 +19,6 @@ import io.millrace.raft.message.Message;
 import io.millrace.raft.message.Output;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
-import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.Role;
 import io.millrace.raft.model.TermHistory;
 import io.millrace.raft.snapshot.Snapshot;
@@ -42,7 +42,7 @@ import org.slf4j.event.Level;
  */
 final class RaftMember {
 
-    private record FromConnection(InboundFrame frame) implements RaftCommand.Internal {}
+    record FromConnection(InboundFrame frame) implements RaftCommand.Internal {}
 
     private record SnapshotBuilt(@Nullable Snapshot snapshot, @Nullable Throwable failure)
             implements RaftCommand.Internal {}
@@ -54,6 +54,7 @@ final class RaftMember {
     private final ActorContext<RaftCommand> actor;
     private final TimerScheduler<RaftCommand> timers;
     private final EffectFactories<PersistedHardState, PersistedHardState> effects;
+    private final CommandBuffer buffer;
     private final RaftGroup group;
     private final RaftContext context;
     private final ActorRef<RaftEvent> owner;
@@ -61,6 +62,7 @@ final class RaftMember {
     private final RaftCore core;
     private final CachedLog log;
     private final MessageFilter filter;
+    private final AppendFilter appendFilter;
     private final FrameReceiver receiver;
     private final ElectionPermit electionPermit;
     private final SnapshotSender snapshots;
@@ -84,7 +86,6 @@ final class RaftMember {
     /** True from the start of building a snapshot until the log prefix has been deleted. */
     private boolean truncatingPrefix;
 
-    private boolean reportsDroppedEntries;
     /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
     private long nextTruncationIndex;
 
@@ -107,6 +108,7 @@ final class RaftMember {
             ActorContext<RaftCommand> actor,
             TimerScheduler<RaftCommand> timers,
             EffectFactories<PersistedHardState, PersistedHardState> effects,
+            CommandBuffer buffer,
             RaftGroup group,
             RaftContext context,
             ActorRef<RaftEvent> owner,
@@ -116,6 +118,7 @@ final class RaftMember {
         this.actor = actor;
         this.timers = timers;
         this.effects = effects;
+        this.buffer = buffer;
         this.group = group;
         this.context = context;
         this.owner = owner;
@@ -145,6 +148,7 @@ final class RaftMember {
         ActorRef<RaftCommand> self = actor.getSelf();
 
         this.filter = new MessageFilter(group, context, core);
+        this.appendFilter = new AppendFilter(group.recordsUseReserve());
         this.receiver = new FrameReceiver() {
             @Override
             public void onFrame(InboundFrame frame) {
@@ -212,7 +216,7 @@ final class RaftMember {
         } else if (command instanceof LogSender.Event event) {
             return stepIf(sender.on(event));
         } else if (command == RaftCommand.ReportDroppedEntries.INSTANCE) {
-            reportsDroppedEntries = true;
+            appendFilter.reportDroppedEntries();
             return none();
         } else if (command instanceof RaftCommand.TruncatePrefix truncation) {
             return step(new Input.TruncatePrefix(truncation.index()));
@@ -317,7 +321,7 @@ final class RaftMember {
         if (inSyncSet != null && message instanceof Message.AppendAccepted && message.term() == core.term()) {
             followerMayJoin = inSyncSet.onAccepted(message.from().value());
         }
-        Message accepted = dropEntriesIfDiskFull(message);
+        Message accepted = dropEntriesWithoutSpace(message);
         return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
     }
 
@@ -331,40 +335,21 @@ final class RaftMember {
                 && !context.disk().space().leadersAcceptRecords();
     }
 
-    /**
-     * Strips the entries from an append request when the disk is full, leaving a heartbeat with the leader's commit
-     * index. If this member also lacks the previous entry, the request is rewritten to follow the log start. The
-     * entries count as lost in transit. The leader's in-flight window therefore stays full, so it neither considers
-     * this member down nor keeps resending. A chunk of a compacted log is stripped too.
-     */
-    private Message dropEntriesIfDiskFull(Message message) {
-        boolean fits = group.id().isMetadata() || context.disk().space().followersAcceptRecords();
-        if (!fits
-                && message instanceof Message.InstallSnapshot install
-                && install.offset() < install.snapshot().compactedLog().sizeBytes()) {
-            return new Message.InstallSnapshot(
-                    install.from(), install.to(), install.term(), install.snapshot(), install.offset(), Payload.EMPTY);
-        }
-        boolean reports = reportsDroppedEntries;
-        reportsDroppedEntries &= !(message instanceof Message.AppendRequest);
-        return !fits && message instanceof Message.AppendRequest request
-                ? new Message.AppendRequest(
-                        request.from(),
-                        request.to(),
-                        request.term(),
-                        reports || core.hasInLog(request.previous()) ? request.previous() : log.start(),
-                        List.of(),
-                        request.commitIndex())
-                : message;
+    private Message dropEntriesWithoutSpace(Message message) {
+        DiskSpace space =
+                context.caches().isFull() ? DiskSpace.FULL : context.disk().space();
+        return space.followersAcceptRecords() || group.id().isMetadata()
+                ? message
+                : appendFilter.apply(
+                        message, space, new AppendFilter.Log(log.start(), core.lastIndex(), core::hasInLog));
     }
 
     private Effect<PersistedHardState, PersistedHardState> onLogEvent(LogWriter.Event event) {
         if (event instanceof LogWriter.Durable durable) {
             // an older epoch may refer to entries that have since been truncated
             if (durable.epoch() == core.logEpoch()) {
-                boolean wasBehind = log.isBehind();
                 log.onFlushed(durable.position().index());
-                if (wasBehind && !log.isBehind()) {
+                if (log.hasCaughtUp()) {
                     owner.tell(new RaftEvent.CaughtUp());
                 }
             }
@@ -500,7 +485,9 @@ final class RaftMember {
     private Effect<PersistedHardState, PersistedHardState> perform(Output out) {
         if (out.hardState().isPresent()) {
             PersistedHardState next = PersistedHardState.of(out.hardState().get());
+            buffer.pause();
             return effects.persist(next).thenRun(persisted -> {
+                buffer.resume();
                 logRecoveryCompleted(next.recovering());
                 performSideEffects(out);
             });

@@ -15,8 +15,9 @@ import java.util.TreeSet;
  * @param state what the sender announces about itself; opaque to the transport
  * @param direct the brokers to which the sender has a working link
  * @param offers the sender's routes to the brokers to which the receiver has no working link
+ * @param vitals last in the frame, where release 2.0.0 ignores it
  */
-record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers) {
+record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals) {
     static final int BYTES_MAX = 1 << 20;
 
     /**
@@ -39,7 +40,8 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
         int offerBytes = offers.stream()
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
-        ByteBuffer frame = ByteBuffer.allocate(24 + state.sizeBytes() + Integer.BYTES * direct.size() + offerBytes);
+        ByteBuffer frame = ByteBuffer.allocate(
+                24 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * direct.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
         frame.putInt(direct.size());
         direct.forEach(frame::putInt);
@@ -49,6 +51,7 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
             LengthPrefixed.putPayload(frame, offer.state);
             frame.putInt(offer.relays).putLong(offer.epoch).putInt(offer.silenceMillis);
         }
+        vitals.write(frame);
         return frame.putInt(0, frame.position() - Integer.BYTES).flip();
     }
 
@@ -70,7 +73,8 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
                 offers.add(new Offer(
                         PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
             }
-            return new Heartbeat(bootId, state, direct, offers);
+            return new Heartbeat(
+                    bootId, state, direct, offers, frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN);
         } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated heartbeat", e);
         }

@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -206,6 +207,18 @@ public final class PeerConnections implements PeerTransport, Closeable {
         EventLoops.submit(inboundLoop, listener::pushHeartbeats);
     }
 
+    /** Sets what the next heartbeats report about this broker's progress. While it is withdrawn, it has no routes. */
+    public void announce(Vitals vitals) {
+        monitor.setVitals(vitals);
+    }
+
+    /** Returns the vitals of the brokers to which this one has a working link, by broker id. They may have no route. */
+    public Map<Integer, Vitals> vitals() {
+        Map<Integer, Vitals> byId = new TreeMap<>();
+        monitor.linkedPeers().forEach((peer, vitals) -> byId.put(peer.brokerId(), vitals));
+        return byId;
+    }
+
     /**
      * Connects to a broker in the background, and reconnects whenever necessary. That broker connects back, and both learn
      * of the other's peers.
@@ -272,11 +285,17 @@ public final class PeerConnections implements PeerTransport, Closeable {
      * @return false if the message was dropped, because the broker is not alive or the queue is full
      */
     public boolean send(int brokerId, GroupKey group, List<ByteBuffer> message) {
-        return send(routes().get(brokerId), new FrameHeader(self().brokerId(), brokerId, 0, group), message);
+        FrameHeader header = new FrameHeader(self().brokerId(), brokerId, 0, group);
+        PeerRoute route = routes().get(brokerId);
+        boolean reachesStaleBroker = route == null && group.isMetadata() && monitor.carriesMetadata(brokerId);
+        return sendOn(reachesStaleBroker ? connectionTo(brokerId) : connectionOf(route), header, message);
     }
 
     boolean send(@Nullable PeerRoute route, FrameHeader header, List<ByteBuffer> message) {
-        OutboundConnection connection = connectionOf(route);
+        return sendOn(connectionOf(route), header, message);
+    }
+
+    private boolean sendOn(@Nullable OutboundConnection connection, FrameHeader header, List<ByteBuffer> message) {
         if (connection == null) {
             return false;
         }
@@ -298,7 +317,11 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route) {
-        Peer next = route == null ? null : peers.get(route.via());
+        return route == null ? null : connectionTo(route.via());
+    }
+
+    private @Nullable OutboundConnection connectionTo(int brokerId) {
+        Peer next = peers.get(brokerId);
         OutboundConnection connection = next == null ? null : next.connection;
         return connection != null && connection.isEstablished() ? connection : null;
     }
@@ -361,6 +384,9 @@ public final class PeerConnections implements PeerTransport, Closeable {
         try {
             ticks++;
             routes().values().forEach(route -> addPeer(route.peer()));
+            if (ticks % TICKS_PER_TIMEOUT == 0) {
+                monitor.linkedPeers().keySet().forEach(this::addPeer); // They have no route during a withdrawal.
+            }
             peers.forEach(this::checkConnection);
             monitor.onTick(peers.keySet());
         } catch (RuntimeException e) { // An exception would cancel the periodic task.

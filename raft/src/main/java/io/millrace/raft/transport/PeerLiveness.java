@@ -4,6 +4,7 @@ import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  *  the timeout           without another route, the broker is not alive
  *  a connection closes   the same, at once
  * </pre>
+ *
+ * <p>A broker that has {@linkplain Vitals#isWithdrawn withdrawn} keeps its links, but they carry no route. To all
+ * layers above, it is cut off from the others.
  *
  * <p>This is distance-vector routing with split horizon and a hop limit (RFC 2453, §3.4). It hides a partial network
  * partition from all layers above, as in Alfatafta et al., "Toward a Generic Fault Tolerance Technique for Partial
@@ -82,6 +86,7 @@ final class PeerLiveness {
     private final Map<Integer, Link> links = new TreeMap<>();
     private Map<Integer, Chosen> chosen = new TreeMap<>();
     private long lastEpoch;
+    private Vitals vitals = Vitals.UNKNOWN;
 
     PeerLiveness(PeerId self, long timeoutMillis) {
         this.self = self;
@@ -116,6 +121,31 @@ final class PeerLiveness {
             link.lostMillis = nowMillis;
         }
         return link;
+    }
+
+    void setVitals(Vitals own) {
+        vitals = own;
+    }
+
+    /** Returns the vitals of the brokers whose link works, including those that have withdrawn. */
+    Map<PeerId, Vitals> linkedPeers(long nowMillis) {
+        Map<PeerId, Vitals> linked = new LinkedHashMap<>();
+        for (Link link : links.values()) {
+            if (link.peer != null && link.heartbeat != null && nowMillis - link.heardMillis() < timeoutMillis) {
+                linked.put(link.peer, link.heartbeat.vitals());
+            }
+        }
+        return linked;
+    }
+
+    /** Returns whether the link to a broker carries the metadata group, so that a stale broker can catch up. */
+    boolean carriesMetadata(int brokerId) {
+        Link link = links.get(brokerId);
+        return link != null
+                && link.heartbeat != null
+                && (vitals.isWithdrawn() || link.heartbeat.vitals().isWithdrawn())
+                && vitals.status() != Vitals.Status.WITHDRAWN
+                && link.heartbeat.vitals().status() != Vitals.Status.WITHDRAWN;
     }
 
     /** Forgets the links to all other brokers. */
@@ -172,7 +202,10 @@ final class PeerLiveness {
             }
         };
         links.forEach((via, link) -> {
-            if (link.peer == null || link.heartbeat == null) {
+            if (link.peer == null
+                    || link.heartbeat == null
+                    || link.heartbeat.vitals().isWithdrawn()
+                    || vitals.isWithdrawn()) {
                 return;
             }
             add.accept(new Candidate(
@@ -253,6 +286,6 @@ final class PeerLiveness {
                 offers.add(new Heartbeat.Offer(own.path.peer, own.state, own.relays, route.epoch, silenceMillis));
             }
         });
-        return new Heartbeat(self.bootId(), state, direct, offers);
+        return new Heartbeat(self.bootId(), state, direct, offers, vitals);
     }
 }

@@ -51,6 +51,19 @@ final class PeerMonitor {
         state = announced;
     }
 
+    synchronized void setVitals(Vitals own) {
+        liveness.setVitals(own);
+        scheduleUpdate();
+    }
+
+    synchronized Map<PeerId, Vitals> linkedPeers() {
+        return liveness.linkedPeers(clock.millis());
+    }
+
+    synchronized boolean carriesMetadata(int brokerId) {
+        return liveness.carriesMetadata(brokerId);
+    }
+
     synchronized long nowMillis() {
         return clock.millis();
     }

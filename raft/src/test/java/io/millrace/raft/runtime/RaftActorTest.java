@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.persistence.testkit.ProcessingSuccess;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import akka.persistence.testkit.javadsl.SnapshotTestKit;
 import io.millrace.raft.RaftFixtures;
@@ -15,13 +16,16 @@ import io.millrace.raft.log.TestDisk;
 import io.millrace.raft.log.cache.CacheBudget;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.cache.ReplicaLog;
+import io.millrace.raft.log.redo.LossMark;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message;
+import io.millrace.raft.message.ReadOutcome;
 import io.millrace.raft.message.TransferRejection;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
@@ -44,6 +48,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -166,6 +171,58 @@ class RaftActorTest {
         TestProbe<RaftStatus> probe = KIT.createTestProbe();
         member.tell(new RaftCommand.GetStatus(probe.getRef()));
         return probe.receiveMessage(RaftFixtures.TIMEOUT);
+    }
+
+    /** Akka replays its stash recursively, so a few thousand stashed commands would overflow the stack. */
+    @Test
+    void memberContinuesAfterItsJournalHasHungUnderAFloodOfMessages() {
+        awaitStart();
+        CompletableFuture<Void> diskReturns = new CompletableFuture<>();
+        JOURNAL.withPolicy((id, operation) -> {
+            diskReturns.join();
+            return ProcessingSuccess.getInstance();
+        });
+        try {
+            requestVote(SECOND, 1);
+            for (int i = 0; i < 50_000; i++) {
+                deliver(new Message.AppendRequest(SECOND, SELF, 1, LogPosition.ZERO, List.of(), 0));
+                member.tell(RaftCommand.YieldLeadership.INSTANCE);
+            }
+            member.tell(new RaftCommand.Propose(1, 7, Payload.EMPTY));
+            member.tell(new RaftCommand.ReadIndex(8));
+            assertThat(await(RaftEvent.ReadIndexResult.class).outcome())
+                    .isEqualTo(new ReadOutcome.Rejected(ReadOutcome.Reason.OVERLOADED));
+            peer.expectNoMessage(Duration.ZERO);
+        } finally {
+            JOURNAL.resetPolicy();
+            diskReturns.complete(null);
+        }
+
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 1, true));
+        assertThat(await(RaftEvent.ProposalRejected.class).proposalId()).isEqualTo(7);
+        assertThat(status().role()).isEqualTo(Role.FOLLOWER);
+    }
+
+    @Test
+    void memberWhoseLogMayLackEntriesDoesNotVote() throws IOException {
+        awaitStart();
+        requestVote(SECOND, 1);
+        nextResponse();
+        KIT.stop(member, RaftFixtures.TIMEOUT);
+        Storage storage = disk.storageOf(id);
+        storage.create("loss-suspected").close();
+
+        member = start(Set.of(SELF), 0);
+        assertThat(await(RaftEvent.Failed.class).problem()).contains("millrace log accept-loss");
+        owner.expectTerminated(member, RaftFixtures.TIMEOUT);
+
+        LossMark.accept(storage); // This must not let a member with peers vote.
+        member = start();
+        awaitStart();
+        Await.until("the mark is cleared", () -> LossMark.read(storage) == LossMark.NONE);
+        restart();
+        requestVote(THIRD, 2);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, THIRD, 2, false));
     }
 
     @Test

@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One run of a member, from start to crash. It does what {@code RaftActor} does around a {@link RaftCore}, handling one
- * message at a time. Messages wait while a hard state is being persisted, just as Akka Persistence stashes commands,
+ * message at a time. Messages wait while a hard state is being persisted, as in {@code CommandBuffer},
  * and everything waits while the process is paused.
  */
 final class Shell implements SimulatedLogWriter.Listener {
@@ -369,10 +369,9 @@ final class Shell implements SimulatedLogWriter.Listener {
 
     private void onDurable(Input.Durable durable) {
         if (durable.logEpoch() == core.logEpoch()) {
-            boolean wasBehind = log.isBehind();
             writtenIndex = durable.position().index();
             log.onFlushed(durable.position().index());
-            if (wasBehind && !log.isBehind()) {
+            if (log.hasCaughtUp()) {
                 partition.enqueue(new RaftEvent.CaughtUp());
             }
         }

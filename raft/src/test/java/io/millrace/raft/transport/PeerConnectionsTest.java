@@ -20,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -51,6 +52,39 @@ class PeerConnectionsTest {
         for (TestPeer peer : open) {
             peer.close();
         }
+    }
+
+    @Test
+    void withdrawnBrokerIsUnreachableButNamesItsProblemAndReturns() throws Exception {
+        timeout = SHORT_TIMEOUT;
+        TestPeer sick = broker(1);
+        TestPeer healthy = broker(2);
+        sick.connect(healthy);
+        GroupKey metadata = new GroupKey(0, 0);
+        Vitals withdrawn = new Vitals(Vitals.Status.WITHDRAWN, 7, "the disk of /data does not respond");
+
+        sick.connections.announce(withdrawn);
+        assertThat(healthy.unreachable.take()).isOne();
+        assertThat(sick.unreachable.take()).isEqualTo(2);
+        Await.until("the problem is known", () -> healthy.connections.vitals().equals(Map.of(1, withdrawn)));
+        assertThat(healthy.connections.send(1, metadata, List.of())).isFalse();
+        assertThat(sick.connections.send(2, metadata, List.of())).isFalse();
+
+        sick.connections.announce(new Vitals(Vitals.Status.STALE, 7, "stale"));
+        Await.until("a stale broker gets the metadata", () -> healthy.connections.send(1, metadata, List.of()));
+        Await.until("it can respond", () -> sick.connections.send(2, metadata, List.of()));
+        assertThat(healthy.send(1)).isFalse();
+
+        sick.connections.announce(Vitals.UNKNOWN);
+        healthy.awaitRoute(sick, sick);
+        sick.awaitRoute(healthy, healthy);
+    }
+
+    @Test
+    void heartbeatOfRelease2HasNoVitals() {
+        ByteBuffer frame = ByteBuffer.allocate(20).putLong(0, 5);
+
+        assertThat(Heartbeat.parse(frame).vitals()).isEqualTo(Vitals.UNKNOWN);
     }
 
     @Test
@@ -284,7 +318,7 @@ class PeerConnectionsTest {
             broker(1).connections.addPeer(id(2, unresponsive.getLocalPort()));
             try (Socket socket = unresponsive.accept()) {
                 socket.getOutputStream()
-                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of())
+                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN)
                                 .toFrame()
                                 .array());
                 awaitClosed(socket);

@@ -9,6 +9,7 @@ import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.produce.ReserveWrites;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -55,6 +56,11 @@ public final class PayloadStore {
 
     /** Writes the payloads for one topic, and returns their offsets. After a failure, some may remain as garbage. */
     CompletionStage<List<Long>> append(int partition, long topicId, List<StoredRecord> records, long deadlineMillis) {
+        return append(partition, topicId, records, 0, deadlineMillis);
+    }
+
+    private CompletionStage<List<Long>> append(
+            int partition, long topicId, List<StoredRecord> records, long timestamp, long deadlineMillis) {
         PartitionTarget target = target(partition);
         CompletionStage<List<Long>> offsets = CompletableFuture.completedFuture(new ArrayList<>());
         int next = 0;
@@ -64,9 +70,10 @@ public final class PayloadStore {
                 StoredRecord record = records.get(next);
                 List<Header> headers = new ArrayList<>(record.headers());
                 headers.add(tag(topicId));
-                if (batch.recordCount() > 0 && batch.sizeWith(0, record.key(), record.value(), headers) > BATCH_BYTES) {
+                if (batch.recordCount() > 0
+                        && batch.sizeWith(timestamp, record.key(), record.value(), headers) > BATCH_BYTES) {
                     break;
-                } else if (!batch.tryAppend(0, record.key(), record.value(), headers)) {
+                } else if (!batch.tryAppend(timestamp, record.key(), record.value(), headers)) {
                     throw new IllegalStateException("a batch without a size limit is full");
                 }
             }
@@ -144,7 +151,13 @@ public final class PayloadStore {
                 List<Long> ids = topic.getValue();
                 List<StoredRecord> batch = ids.stream().map(records::get).toList();
                 moved = moved.thenCombine(
-                        append(partition, topic.getKey(), batch, deadlineMillis()), (all, offsets) -> {
+                        append(
+                                partition,
+                                topic.getKey(),
+                                batch,
+                                ReserveWrites.COPIED_PAYLOAD_TIMESTAMP,
+                                deadlineMillis()),
+                        (all, offsets) -> {
                             IntStream.range(0, ids.size()).forEach(i -> all.put(ids.get(i), offsets.get(i)));
                             return all;
                         });

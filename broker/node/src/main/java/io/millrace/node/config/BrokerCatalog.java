@@ -76,6 +76,7 @@ public final class BrokerCatalog {
             define("cluster.quorum-size", CONTROLLER, ints(1, 5)),
             define("cluster.bootstrap-delay", STATIC, durations(ZERO, ofMinutes(10))),
             define("cluster.peer-timeout", STATIC, durations(ofMillis(500), ofMinutes(1))),
+            define("cluster.stall-timeout", STATIC, durations(ofSeconds(2), ofDays(3_650))),
             define("cluster.rejoin-delay", STATIC, durations(ofSeconds(5), ofDays(3_650))),
             define("cluster.metadata-log-size", STATIC, bytes(4 * KIB, 1L << 30)),
             define("client.host", STATIC, TEXT),

@@ -187,6 +187,7 @@ public record BrokerSettings(
      * @param metadataVoters the initial voters, if this broker bootstraps a cluster
      * @param bootstrapDelay how long a new broker looks for an existing cluster before it may bootstrap one
      * @param peerTimeout the silence after which another broker is unreachable
+     * @param stallTimeout how long this broker may make no progress before it withdraws
      * @param rejoinDelay how long the cluster must be healthy before a detached broker restarts
      * @param metadataLogBytesMax the size above which the metadata log is truncated
      */
@@ -203,6 +204,7 @@ public record BrokerSettings(
             Set<Integer> metadataVoters,
             Duration bootstrapDelay,
             Duration peerTimeout,
+            Duration stallTimeout,
             Duration rejoinDelay,
             long metadataLogBytesMax) {
         public Cluster {

@@ -4,8 +4,8 @@ import io.millrace.raft.log.storage.DiskSpace;
 
 /**
  * The disk space to keep free. With less than the reserve free, the state is {@link DiskSpace#LOW}; with less than half
- * of it, {@link DiskSpace#EXHAUSTED}. Leaving either state takes an additional eighth of the reserve, so that the state
- * does not flap around a threshold.
+ * of it, {@link DiskSpace#EXHAUSTED}; and with less than a sixteenth, {@link DiskSpace#FULL}. Leaving the first two
+ * states takes an additional eighth of the reserve, so that the state does not flap around a threshold.
  *
  * @param bytes the size of the reserve; if 0, space is always ample
  */
@@ -16,10 +16,18 @@ public record DiskReserve(long bytes) {
         }
     }
 
+    /** Returns the part of the reserve that only the journal and the cluster metadata may use. */
+    public long floorBytes() {
+        return bytes / 16;
+    }
+
     public DiskSpace nextState(DiskSpace before, long freeBytes) {
         long hysteresis = bytes / 8;
-        long low = bytes + (before == DiskSpace.NORMAL ? 0 : hysteresis);
-        long exhausted = bytes / 2 + (before == DiskSpace.EXHAUSTED ? hysteresis : 0);
-        return freeBytes < exhausted ? DiskSpace.EXHAUSTED : freeBytes < low ? DiskSpace.LOW : DiskSpace.NORMAL;
+        if (freeBytes < floorBytes()) {
+            return DiskSpace.FULL;
+        } else if (freeBytes < bytes / 2 + (before.followersAcceptRecords() ? 0 : hysteresis)) {
+            return DiskSpace.EXHAUSTED;
+        }
+        return freeBytes < bytes + (before == DiskSpace.NORMAL ? 0 : hysteresis) ? DiskSpace.LOW : DiskSpace.NORMAL;
     }
 }

@@ -95,6 +95,7 @@ final class NetworkSettingsReader {
                 voters,
                 config.duration("cluster.bootstrap-delay"),
                 config.duration("cluster.peer-timeout"),
+                config.duration("cluster.stall-timeout"),
                 config.duration("cluster.rejoin-delay"),
                 config.bytes("cluster.metadata-log-size"));
     }

@@ -1,9 +1,11 @@
 package io.millrace.node.security;
 
+import io.millrace.controller.api.Grant;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import java.net.InetSocketAddress;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -41,5 +43,11 @@ public interface Authorizer {
     /** Returns whether the principal may perform all operations of clients, regardless of the rules. */
     default boolean isSuperUser(Principal principal) {
         return false;
+    }
+
+    /** Returns the evidence that the controller needs to authorize a change itself, or empty without security. */
+    default Optional<Grant> grant(
+            Session session, InetSocketAddress client, List<Operation> operations, Resource resource) {
+        return Optional.empty();
     }
 }

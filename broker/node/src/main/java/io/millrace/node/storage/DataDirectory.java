@@ -10,6 +10,7 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.redo.RedoReplay;
+import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -153,11 +154,11 @@ public final class DataDirectory implements AutoCloseable {
     /**
      * Replays and starts the redo log. See {@link RedoLog#start}.
      *
-     * @throws StartupException if it is corrupt, or the disk fails
+     * @throws StartupException if the disk fails
      */
-    public RedoLog startRedoLog(long bytesMax, LongConsumer fsyncNanos) {
+    public RedoLog startRedoLog(long bytesMax, LongConsumer fsyncNanos, DiskOperations operations) {
         try {
-            return RedoLog.start(redoLog(), replicas(), bytesMax, fsyncNanos);
+            return RedoLog.start(redoLog(), replicas(), bytesMax, fsyncNanos, operations);
         } catch (IOException e) {
             throw new StartupException(
                     "cannot open the redo log in " + redoLog().toAbsolutePath() + ": " + describe(e)
@@ -262,6 +263,11 @@ public final class DataDirectory implements AutoCloseable {
         metadata = next;
     }
 
+    /** Rewrites and fsyncs a few bytes, to find out whether the disk works. The thread must not be interrupted. */
+    public void probe() throws IOException {
+        writePid(lockChannel);
+    }
+
     /** Releases the lock. */
     @Override
     public void close() {
@@ -290,13 +296,17 @@ public final class DataDirectory implements AutoCloseable {
                         + "; stop that broker, or change millrace.data-dir");
             }
             channel.truncate(0);
-            channel.write(ByteBuffer.wrap((ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII)));
-            channel.force(false);
+            writePid(channel);
             return channel;
         } catch (IOException | RuntimeException e) {
             closeQuietly(channel);
             throw e;
         }
+    }
+
+    private static void writePid(FileChannel channel) throws IOException {
+        channel.write(ByteBuffer.wrap((ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
+        channel.force(false);
     }
 
     private static @Nullable FileLock tryLock(FileChannel channel) throws IOException {

@@ -86,18 +86,13 @@ public final class DiskMonitor extends AbstractBehavior<DiskMonitor.Command> {
         String details = ByteSize.format(free) + " free, millrace.disk-reserve is " + ByteSize.format(reserve.bytes());
         switch (now) {
             case NORMAL -> getContext().getLog().info("The disk has enough free space again: {}", details);
-            case LOW ->
-                getContext()
-                        .getLog()
-                        .error(
-                                "The disk is nearly full; leaders on this broker reject writes but still serve fetches: {}",
-                                details);
-            case EXHAUSTED ->
-                getContext()
-                        .getLog()
-                        .error(
-                                "The disk is full; all replicas on this broker reject writes but still serve fetches: {}",
-                                details);
+            case LOW -> logFull("is nearly full; leaders on this broker reject new records", details);
+            case EXHAUSTED -> logFull("is full; all replicas on this broker reject new records", details);
+            case FULL -> logFull("has no reserve left; this broker also rejects commits and acknowledgements", details);
         }
+    }
+
+    private void logFull(String state, String details) {
+        getContext().getLog().error("The disk {}. Fetches continue: {}", state, details);
     }
 }

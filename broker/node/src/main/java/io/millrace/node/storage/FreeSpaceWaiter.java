@@ -36,8 +36,8 @@ public final class FreeSpaceWaiter {
     }
 
     /**
-     * Waits until the free space exceeds both the reserve and the journal's minimum. Always pauses before the first
-     * check.
+     * Waits until there is enough space to run and to delete data, which is less than the reserve. Always pauses before
+     * the first check.
      */
     public static void await(Path directory, DiskReserve reserve) throws InterruptedException {
         Duration pause = PAUSE_MIN;
@@ -48,7 +48,7 @@ public final class FreeSpaceWaiter {
     }
 
     private static long requiredBytes(DiskReserve reserve) {
-        return Math.max(reserve.bytes(), JournalFreeSpace.BYTES_MIN);
+        return Math.max(reserve.floorBytes(), 2 * JournalFreeSpace.BYTES_MIN);
     }
 
     private static boolean hasFreeSpace(Path directory, long bytes) {

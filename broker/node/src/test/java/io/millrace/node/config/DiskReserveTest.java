@@ -27,7 +27,8 @@ class DiskReserveTest {
 
     @Test
     void stateCanSkipLowInBothDirections() {
-        assertThat(statesFor(0, 900)).containsExactly(DiskSpace.EXHAUSTED, DiskSpace.NORMAL);
+        assertThat(statesFor(50, 900, 49, 50))
+                .containsExactly(DiskSpace.EXHAUSTED, DiskSpace.NORMAL, DiskSpace.FULL, DiskSpace.EXHAUSTED);
     }
 
     @Test

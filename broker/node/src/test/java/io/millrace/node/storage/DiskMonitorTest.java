@@ -64,7 +64,7 @@ class DiskMonitorTest {
             return null;
         });
         LoggingTestKit.error("The disk is full").expect(KIT.system(), () -> {
-            free.set(10);
+            free.set(100);
             triggerCheck();
             awaitSpace(DiskSpace.EXHAUSTED);
             return null;

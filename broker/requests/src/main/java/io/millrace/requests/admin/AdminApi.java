@@ -182,19 +182,22 @@ public final class AdminApi {
                         dryRun
                                 ? Duration.ZERO
                                 : request.hasLeaderWaitMillis() ? millis(request.getLeaderWaitMillis()) : timeout,
-                        controllerClient.create(
-                                request.getName(),
-                                partitionCount(request),
-                                request.getReplicationFactor() == USE_DEFAULT ? 0 : request.getReplicationFactor(),
-                                assignment(request.getAssignmentList()),
-                                overrides,
-                                partitionShares.allowance(
-                                        topics::metadata,
+                        controllerFor(context, request.getName(), Operation.CREATE)
+                                .create(
                                         request.getName(),
                                         partitionCount(request),
-                                        access.owner(context)),
-                                dryRun,
-                                timeout))
+                                        request.getReplicationFactor() == USE_DEFAULT
+                                                ? 0
+                                                : request.getReplicationFactor(),
+                                        assignment(request.getAssignmentList()),
+                                        overrides,
+                                        partitionShares.allowance(
+                                                topics::metadata,
+                                                request.getName(),
+                                                partitionCount(request),
+                                                access.owner(context)),
+                                        dryRun,
+                                        timeout))
                 .thenApply(topic ->
                         CreateTopicResponse.newBuilder().setTopic(topic).build());
     }
@@ -289,13 +292,8 @@ public final class AdminApi {
             RequestContext context) {
         ListEdits edits = new ListEdits(append, subtract);
         Resource topic = Resource.topic(request.getName());
-        boolean altersSettings =
-                request.getSettingsCount() > 0 || request.getResetSettingsCount() > 0 || !edits.equals(ListEdits.NONE);
-        if (altersSettings) {
-            access.require(context, Operation.ALTER_CONFIGS, topic);
-        }
-        if (!altersSettings || request.getPartitions() != 0 || request.getAssignmentCount() > 0) {
-            access.require(context, Operation.ALTER, topic);
+        for (Operation operation : operationsFor(request, edits)) {
+            access.require(context, operation, topic);
         }
         return dryRun
                 ? alter(request, edits, true, context)
@@ -305,6 +303,19 @@ public final class AdminApi {
                         "alter-topic",
                         AuditDetails.of(request, edits),
                         () -> alter(request, edits, false, context));
+    }
+
+    private static Operation[] operationsFor(AlterTopicRequest request, ListEdits edits) {
+        if (request.getSettingsCount() == 0 && request.getResetSettingsCount() == 0 && edits.equals(ListEdits.NONE)) {
+            return new Operation[] {Operation.ALTER};
+        }
+        return request.getPartitions() != 0 || request.getAssignmentCount() > 0
+                ? new Operation[] {Operation.ALTER_CONFIGS, Operation.ALTER}
+                : new Operation[] {Operation.ALTER_CONFIGS};
+    }
+
+    private ControllerClient controllerFor(RequestContext context, String topic, Operation... operations) {
+        return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
     }
 
     private CompletionStage<AlterTopicResponse> alter(
@@ -320,23 +331,25 @@ public final class AdminApi {
                         dryRun
                                 ? Duration.ZERO
                                 : request.hasLeaderWaitMillis() ? millis(request.getLeaderWaitMillis()) : timeout,
-                        controllerClient.alter(
-                                request.getName(),
-                                request.getSettingsMap(),
-                                // Kafka's AlterConfigs resets every name, and the controller may run an older release.
-                                request.getResetSettingsList().stream()
-                                        .filter(name -> !TieringRules.isTooNew(name, featureLevel))
-                                        .toList(),
-                                edits,
-                                request.getPartitions(),
-                                assignment(request.getAssignmentList()),
-                                partitionShares.allowance(
-                                        topics::metadata,
+                        controllerFor(context, request.getName(), operationsFor(request, edits))
+                                .alter(
                                         request.getName(),
+                                        request.getSettingsMap(),
+                                        // Kafka's AlterConfigs resets every name, and the controller may run an older
+                                        // release.
+                                        request.getResetSettingsList().stream()
+                                                .filter(name -> !TieringRules.isTooNew(name, featureLevel))
+                                                .toList(),
+                                        edits,
                                         request.getPartitions(),
-                                        access.owner(context)),
-                                dryRun,
-                                timeout))
+                                        assignment(request.getAssignmentList()),
+                                        partitionShares.allowance(
+                                                topics::metadata,
+                                                request.getName(),
+                                                request.getPartitions(),
+                                                access.owner(context)),
+                                        dryRun,
+                                        timeout))
                 .thenApply(
                         topic -> AlterTopicResponse.newBuilder().setTopic(topic).build());
     }
@@ -395,7 +408,7 @@ public final class AdminApi {
 
     private CompletionStage<DeleteTopicResponse> delete(DeleteTopicRequest request, RequestContext context) {
         requireDeletable(request.getName());
-        return controllerClient
+        return controllerFor(context, request.getName(), Operation.DELETE)
                 .delete(request.getName(), timeout(context))
                 .thenApply(done -> DeleteTopicResponse.getDefaultInstance());
     }
@@ -416,7 +429,9 @@ public final class AdminApi {
         }
         return access.change(context, Operation.DELETE, resource, "delete-topic", Map.of(), () -> {
             requireDeletable(topic.name());
-            return controllerClient.delete(topic, timeout(context)).thenApply(done -> topic.name());
+            return controllerFor(context, topic.name(), Operation.DELETE)
+                    .delete(topic, timeout(context))
+                    .thenApply(done -> topic.name());
         });
     }
 

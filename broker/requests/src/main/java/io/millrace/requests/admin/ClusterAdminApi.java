@@ -126,7 +126,7 @@ public final class ClusterAdminApi {
             if (request.getPartitionsCount() > 0) {
                 throw new RequestError.InvalidRequest("partitions", "cannot be combined with topic").asException();
             }
-            return controllerClient
+            return controllerFor(context, Operation.ALTER)
                     .setReplicationFactor(
                             request.getTopic().getTopic(),
                             request.getTopic().getReplicationFactor(),
@@ -144,7 +144,7 @@ public final class ClusterAdminApi {
         List<ControllerCommand.Destination> destinations = request.getPartitionsList().stream()
                 .map(to -> new ControllerCommand.Destination(to.getTopic(), to.getPartition(), to.getBrokersList()))
                 .toList();
-        return controllerClient
+        return controllerFor(context, Operation.ALTER)
                 .reassign(destinations, request.getReplace(), request.getDryRun(), timeout(context))
                 .thenApply(ReassignmentConversions::plan);
     }
@@ -174,7 +174,10 @@ public final class ClusterAdminApi {
                 : request.getDryRun()
                         ? ControllerCommand.RebalanceReplicas.Mode.DRY_RUN
                         : ControllerCommand.RebalanceReplicas.Mode.START;
-        return controllerClient.rebalanceReplicas(mode, timeout(context)).thenApply(ReassignmentConversions::balance);
+        // The controller responds to a plain dry run without queueing it.
+        return (request.getDryRun() ? controllerClient : controllerFor(context, Operation.ALTER))
+                .rebalanceReplicas(mode, timeout(context))
+                .thenApply(ReassignmentConversions::balance);
     }
 
     /** Lists the reassignments in progress, in the topics that the caller may describe. */
@@ -196,7 +199,7 @@ public final class ClusterAdminApi {
                 "drain-broker",
                 Map.of("brokerId", request.getBrokerId()),
                 request.getDryRun(),
-                () -> controllerClient
+                () -> controllerFor(context, Operation.ALTER)
                         .setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(context))
                         .thenApply(ReassignmentConversions::plan));
     }
@@ -204,7 +207,8 @@ public final class ClusterAdminApi {
     /** Allows a draining broker to hold replicas again. Fails with {@code UNKNOWN_BROKER}. */
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, RequestContext context) {
         return alterCluster(
-                context, "undrain-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerClient
+                context, "undrain-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerFor(
+                                context, Operation.ALTER)
                         .setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(context))
                         .thenApply(done -> UndrainBrokerResponse.getDefaultInstance()));
     }
@@ -216,7 +220,8 @@ public final class ClusterAdminApi {
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, RequestContext context) {
         return alterCluster(
-                context, "unregister-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerClient
+                context, "unregister-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerFor(
+                                context, Operation.ALTER)
                         .unregister(request.getBrokerId(), timeout(context))
                         .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance()));
     }
@@ -235,16 +240,17 @@ public final class ClusterAdminApi {
     public CompletionStage<AlterBrokerConfigResponse> alterBrokerConfig(
             AlterBrokerConfigRequest request, boolean dryRun, RequestContext context) {
         access.require(context, Operation.ALTER_CONFIGS, Resource.CLUSTER);
-        Supplier<CompletionStage<AlterBrokerConfigResponse>> change = () -> controllerClient
-                .alterBrokerSettings(
-                        ConfigConversions.broker(request),
-                        ConfigConversions.settings(request),
-                        ConfigConversions.reset(request),
-                        dryRun,
-                        timeout(context))
-                .thenApply(changed -> AlterBrokerConfigResponse.newBuilder()
-                        .setChanged(changed)
-                        .build());
+        Supplier<CompletionStage<AlterBrokerConfigResponse>> change =
+                () -> controllerFor(context, Operation.ALTER_CONFIGS)
+                        .alterBrokerSettings(
+                                ConfigConversions.broker(request),
+                                ConfigConversions.settings(request),
+                                ConfigConversions.reset(request),
+                                dryRun,
+                                timeout(context))
+                        .thenApply(changed -> AlterBrokerConfigResponse.newBuilder()
+                                .setChanged(changed)
+                                .build());
         return dryRun
                 ? change.get()
                 : access.audited(context, Resource.CLUSTER, "alter-broker-config", AuditDetails.of(request), change);
@@ -300,7 +306,8 @@ public final class ClusterAdminApi {
     public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(
             UpgradeFeaturesRequest request, RequestContext context) {
         int level = request.getFeatureLevel();
-        return alterCluster(context, "upgrade-features", Map.of("featureLevel", level), false, () -> controllerClient
+        return alterCluster(context, "upgrade-features", Map.of("featureLevel", level), false, () -> controllerFor(
+                        context, Operation.ALTER)
                 .upgradeFeatures(level, timeout(context))
                 .thenApply(changed ->
                         UpgradeFeaturesResponse.newBuilder().setChanged(changed).build()));
@@ -347,7 +354,7 @@ public final class ClusterAdminApi {
     }
 
     private CompletionStage<ChangeVoterResponse> setVoter(int broker, boolean voter, RequestContext context) {
-        return controllerClient
+        return controllerFor(context, Operation.ALTER)
                 .setVoter(broker, voter, timeout(context))
                 .thenApply(changed -> ChangeVoterResponse.newBuilder()
                         .setChanged(changed)
@@ -472,6 +479,10 @@ public final class ClusterAdminApi {
             Supplier<CompletionStage<T>> change) {
         access.require(context, Operation.ALTER, Resource.CLUSTER);
         return dryRun ? change.get() : access.audited(context, Resource.CLUSTER, action, details, change);
+    }
+
+    private ControllerClient controllerFor(RequestContext context, Operation operation) {
+        return controllerClient.with(access.grant(context, Resource.CLUSTER, operation));
     }
 
     private Duration timeout(RequestContext context) {

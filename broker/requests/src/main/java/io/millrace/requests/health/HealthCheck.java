@@ -120,6 +120,20 @@ final class HealthCheck {
                 .toList();
     }
 
+    /** A broker that has withdrawn is not down. It has no routes, so it cannot judge the rest of the cluster either. */
+    static void removeEffectsOfWithdrawals(int brokerId, List<Finding> findings) {
+        List<String> withdrawn = findings.stream()
+                .filter(finding -> finding.problem() == Problem.BROKER_WITHDRAWN)
+                .map(Finding::subject)
+                .toList();
+        boolean isolated = withdrawn.contains("broker " + brokerId);
+        findings.removeIf(finding -> switch (finding.problem()) {
+            case BROKER_DOWN -> isolated || withdrawn.contains(finding.subject());
+            case NO_LEADER, NO_CONTROLLER, UNDER_REPLICATED -> isolated;
+            default -> false;
+        });
+    }
+
     private void checkBroker() {
         String self = "broker " + observed.brokerId();
         if (!observed.missing().isEmpty()) {

@@ -222,6 +222,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
         sources.componentChecks().forEach(check -> findings.addAll(check.get()));
         findings.addAll(HealthCheck.brokenLinks(
                 sources.brokerId(), sources.routes().get().values()));
+        HealthCheck.removeEffectsOfWithdrawals(sources.brokerId(), findings);
         HealthReport report = history.report(sources.brokerId(), clock.instant(), findings, result.statistics());
         health.update(report);
         if (byTimer) {

@@ -33,6 +33,10 @@ public enum Problem {
                     + " brokers (millrace topic reassign TOPIC:PARTITION --to ...), or enlarge the disk. Leaders on"
                     + " this broker reject writes until more than millrace.disk-reserve is free, and then resume"
                     + " automatically."),
+    BROKER_STALLED(
+            Severity.CRITICAL,
+            "Check that broker's disk and its kernel log. Too few other brokers are healthy to take over, so its"
+                    + " partitions wait. They resume when the disk does."),
     FAILED_REPLICA(
             Severity.CRITICAL,
             "Check the disk and the broker's log, then restart the broker to reopen the replica's log."
@@ -83,6 +87,15 @@ public enum Problem {
             "Restart the broker with its data directory. If that is lost, start it with an empty one;"
                     + " partitions with three or more replicas are then restored from the other replicas. If any"
                     + " have fewer, first read docs/guides/recovery.md."),
+    BROKER_WITHDRAWN(
+            Severity.WARNING,
+            "Check that broker's disk and its kernel log. The other brokers have taken over, except for partitions"
+                    + " with fewer than three replicas. It returns by itself when it makes progress again. After I/O"
+                    + " errors, repair the disk and restart the broker."),
+    LOGGING_STALLED(
+            Severity.WARNING,
+            "Check the disk of that file, or the program that reads the standard output (CONSOLE). The broker keeps"
+                    + " serving. It drops log lines, and queues the audit lines of changes."),
     LINK_DOWN(
             Severity.WARNING,
             "Check the network and the firewalls between the two brokers, in both directions, for"

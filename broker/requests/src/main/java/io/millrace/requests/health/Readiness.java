@@ -1,10 +1,8 @@
 package io.millrace.requests.health;
 
 import io.millrace.node.error.ClusterError;
-import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -15,7 +13,9 @@ public final class Readiness {
         JOINED("it has not joined the cluster"),
         METADATA("it has not loaded the cluster metadata"),
         REGISTERED("the controller has not registered it"),
-        SERVING("the client port is not open");
+        SERVING("the client port is not open"),
+        /** Met from the start, and lost for as long as the broker has withdrawn. */
+        PROGRESS("it has withdrawn from the cluster, because it makes no progress");
 
         private final String missing;
 
@@ -28,11 +28,13 @@ public final class Readiness {
         }
     }
 
-    private final Set<Condition> met = Collections.synchronizedSet(EnumSet.noneOf(Condition.class));
+    /** Replaced and never modified, because every request reads it. */
+    private volatile EnumSet<Condition> met = EnumSet.of(Condition.PROGRESS);
+
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
 
     public void markMet(Condition condition) {
-        met.add(condition);
+        set(condition, true);
         if (missing().isEmpty()) {
             ready.complete(null);
         }
@@ -40,15 +42,24 @@ public final class Readiness {
 
     /** Marks the broker as not ready, because a graceful shutdown has started. */
     public void stopServing() {
-        met.remove(Condition.SERVING);
+        set(Condition.SERVING, false);
+    }
+
+    /** Marks the broker as not ready until {@link Condition#PROGRESS} is met again. */
+    public void withdraw() {
+        set(Condition.PROGRESS, false);
+    }
+
+    private synchronized void set(Condition condition, boolean isMet) {
+        EnumSet<Condition> next = EnumSet.copyOf(met);
+        if (isMet ? next.add(condition) : next.remove(condition)) {
+            met = next;
+        }
     }
 
     /** Returns the unmet conditions. The list is empty if the broker is ready. */
     public List<Condition> missing() {
-        synchronized (met) {
-            return EnumSet.complementOf(met.isEmpty() ? EnumSet.noneOf(Condition.class) : EnumSet.copyOf(met)).stream()
-                    .toList();
-        }
+        return List.copyOf(EnumSet.complementOf(met));
     }
 
     public boolean isReady() {

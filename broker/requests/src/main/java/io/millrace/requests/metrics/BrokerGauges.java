@@ -243,8 +243,8 @@ public final class BrokerGauges {
         for (DiskSpace space : DiskSpace.values()) {
             gauge(
                     "millrace.disk.space",
-                    "1 for the current disk state, otherwise 0: NORMAL, LOW (leaders reject writes) or "
-                            + "EXHAUSTED (followers also stop appending).",
+                    "1 for the current disk state, otherwise 0: NORMAL, LOW (leaders reject records), "
+                            + "EXHAUSTED (followers also stop appending) or FULL (coordinators also stop).",
                     Tags.of("state", space.name()),
                     () -> sources.disk().space() == space ? 1 : 0);
         }

@@ -4,6 +4,8 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.MultiGauge;
+import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
@@ -21,11 +23,14 @@ import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.transport.Vitals;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** All metrics of one broker. Thread-safe. */
@@ -41,6 +46,8 @@ public final class BrokerMetrics implements AutoCloseable {
     private final CapacityRegistry capacities = new CapacityRegistry();
     private final CapacityMeters capacityMeters = new CapacityMeters(registry);
     private final Timer journalFsyncs;
+    private volatile LongSupplier droppedLines = () -> 0;
+    private volatile Runnable refreshStalls = () -> {};
     private volatile @Nullable BrokerGauges gauges;
 
     /**
@@ -54,6 +61,10 @@ public final class BrokerMetrics implements AutoCloseable {
         this.replicas = new ReplicaMeters(registry);
         this.journalFsyncs = fsyncTimer(
                 registry, "millrace.hard.state.fsync", "Time to fsync one batch of Raft terms and votes (LevelDB).");
+        FunctionCounter.builder("millrace.logging.dropped", this, metrics -> metrics.droppedLines.getAsLong())
+                .description(
+                        "Lines of the broker's own log that were dropped, because their destination did not keep up.")
+                .register(registry);
         new JvmMemoryMetrics().bindTo(registry);
         gc.bindTo(registry);
         new JvmThreadMetrics().bindTo(registry);
@@ -136,6 +147,27 @@ public final class BrokerMetrics implements AutoCloseable {
                 .register(registry);
     }
 
+    /** Registers the meters of the brokers that make no progress, and of the log lines that were dropped. */
+    public void registerProgress(Supplier<Map<Integer, Vitals>> problems, LongSupplier droppedLines) {
+        MultiGauge stalls = MultiGauge.builder("millrace.broker.stalled")
+                .description(
+                        "1 for each broker that makes no progress, with the cause. Every broker reports the others,"
+                                + " because the stalled one may not respond.")
+                .register(registry);
+        refreshStalls = () -> stalls.register(
+                problems.get().entrySet().stream()
+                        .map(broker -> MultiGauge.Row.of(
+                                Tags.of(
+                                        "stalled_broker",
+                                        "" + broker.getKey(),
+                                        "cause",
+                                        broker.getValue().problem()),
+                                1))
+                        .toList(),
+                true);
+        this.droppedLines = droppedLines;
+    }
+
     public void recordJournalFsync(long nanos) {
         journalFsyncs.record(nanos, TimeUnit.NANOSECONDS);
     }
@@ -168,6 +200,7 @@ public final class BrokerMetrics implements AutoCloseable {
         if (current != null) {
             current.refresh();
         }
+        refreshStalls.run();
         capacityMeters.refresh(capacities.fullest());
         return registry.scrape();
     }

@@ -1,8 +1,10 @@
 package io.millrace.requests.request;
 
+import io.millrace.controller.api.Grant;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.SecurityError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.node.security.RunAs;
@@ -13,6 +15,7 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ErrorReason;
 import java.net.InetSocketAddress;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -60,6 +63,11 @@ public final class AccessControl {
                         owner,
                         AclAuthorizer.host(address(caller)),
                         caller.session().mechanism());
+    }
+
+    /** Returns the rights that the caller has shown for a change, so that the controller can check them again. */
+    public Optional<Grant> grant(RequestContext caller, Resource resource, Operation... operations) {
+        return authorizer.grant(caller.session(), address(caller), List.of(operations), resource);
     }
 
     /** Returns a filter for the names of the topics that the caller may describe. */
@@ -135,16 +143,19 @@ public final class AccessControl {
             String action,
             Map<String, ?> details,
             Supplier<? extends CompletionStage<T>> change) {
+        if (audit.isFull()) {
+            throw new ClusterError.BrokerNotReady(List.of("its audit log cannot be written")).asException();
+        }
         CompletionStage<T> started;
         try {
             started = change.get();
         } catch (RuntimeException e) {
-            record(caller, resource, action, details, e);
+            var unused = record(caller, resource, action, details, e);
             throw e;
         }
         // A listener may cancel the returned stage. That must not cancel the stage that writes the audit line.
-        return started.whenComplete((result, thrown) -> record(caller, resource, action, details, thrown))
-                .thenApply(result -> result);
+        return started.handle((result, thrown) -> record(caller, resource, action, details, thrown))
+                .thenCompose(written -> written.thenCompose(done -> started));
     }
 
     /** Performs and audits an action that no ACL rule can allow. A denial names the operation ALL on the cluster. */
@@ -161,14 +172,14 @@ public final class AccessControl {
         return authorizer.isSuperUser(caller.principal());
     }
 
-    private void record(
+    private CompletionStage<?> record(
             RequestContext caller,
             Resource resource,
             String action,
             Map<String, ?> details,
             @Nullable Throwable thrown) {
         Optional<ErrorReason> reason = Optional.ofNullable(thrown).map(AccessControl::reasonOf);
-        audit.change(
+        return audit.change(
                 caller.principal(),
                 address(caller),
                 action,

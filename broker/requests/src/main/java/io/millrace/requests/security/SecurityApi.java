@@ -451,7 +451,10 @@ public final class SecurityApi {
 
     private CompletionStage<Void> submit(SecurityChange change, String user, RequestContext context) {
         var unused = metadata.get(); // fails if this broker is not ready
-        return controller.changeSecurity(change, user, Duration.ofMillis(timeouts.timeoutMillis(context)));
+        Operation operation = change instanceof SecurityChange.AlterQuota ? Operation.ALTER_CONFIGS : Operation.ALTER;
+        return controller
+                .with(access.grant(context, Resource.CLUSTER, operation))
+                .changeSecurity(change, user, Duration.ofMillis(timeouts.timeoutMillis(context)));
     }
 
     private SecurityChange.Requester requester(RequestContext context) {

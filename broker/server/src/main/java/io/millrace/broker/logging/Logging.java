@@ -15,12 +15,15 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.storage.StartupException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.Iterator;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.slf4j.LoggerFactory;
 
 /**
  * The configuration of the log's destination and format from the broker's settings. Until it is applied,
- * {@code logback.xml} logs to the console.
+ * {@code logback.xml} logs to the console. From then on, logging never blocks: each destination has a
+ * {@link NonBlockingAppender}.
  */
 public final class Logging {
     private static final long FILE_BYTES_MAX = 64L << 20;
@@ -42,17 +45,44 @@ public final class Logging {
         // Used by the patterns here and in logback.xml.
         context.putProperty("broker", Integer.toString(settings.brokerId()));
         boolean json = settings.logFormat() == BrokerSettings.LogFormat.JSON;
-        if (json) {
-            Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
-            for (Iterator<Appender<ILoggingEvent>> appenders = root.iteratorForAppenders(); appenders.hasNext(); ) {
-                if (appenders.next() instanceof ConsoleAppender<ILoggingEvent> console) {
+        Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
+        for (Appender<ILoggingEvent> appender : appendersOf(root)) {
+            if (appender instanceof ConsoleAppender<ILoggingEvent> console) {
+                if (json) {
                     console.setEncoder(started(new JsonLinesEncoder(settings.brokerId()), context));
                 }
+                root.addAppender(new NonBlockingAppender(console, context));
+                root.detachAppender(console);
             }
         }
         settings.logFile()
                 .ifPresent(file -> addFileAppender(
                         file, context, json ? new JsonLinesEncoder(settings.brokerId()) : new PatternLayoutEncoder()));
+    }
+
+    /** Waits briefly until the queued lines are written. Call it before the process ends. */
+    public static void flush() {
+        flush(queuesOf(LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME))).join();
+    }
+
+    static CompletableFuture<Void> flush(List<NonBlockingAppender> queues) {
+        return CompletableFuture.allOf(
+                queues.stream().map(NonBlockingAppender::flush).toArray(CompletableFuture<?>[]::new));
+    }
+
+    static List<NonBlockingAppender> queuesOf(org.slf4j.Logger logger) {
+        return logger instanceof Logger logback
+                ? appendersOf(logback).stream()
+                        .filter(NonBlockingAppender.class::isInstance)
+                        .map(NonBlockingAppender.class::cast)
+                        .toList()
+                : List.of();
+    }
+
+    private static List<Appender<ILoggingEvent>> appendersOf(Logger logger) {
+        List<Appender<ILoggingEvent>> appenders = new ArrayList<>();
+        logger.iteratorForAppenders().forEachRemaining(appenders::add);
+        return appenders;
     }
 
     /** Opens a rolling file for audit lines. It has its own context, so that no change of a log level affects it. */
@@ -71,8 +101,8 @@ public final class Logging {
                     + ". Check the directory and its permissions, or change millrace.security.audit-file");
         }
         Logger logger = context.getLogger(AuditOutput.LOGGER_NAME);
-        logger.addAppender(appender);
-        return new AuditOutput(logger, context::stop);
+        logger.addAppender(new NonBlockingAppender(appender, context));
+        return new AuditOutput(logger, queuesOf(logger), context::stop);
     }
 
     private static void addFileAppender(Path file, LoggerContext context, Encoder<ILoggingEvent> encoder) {
@@ -83,7 +113,7 @@ public final class Logging {
         Appender<ILoggingEvent> appender =
                 rolling(file, FILE_BYTES_MAX, ALL_FILES_BYTES_MAX, context, started(encoder, context));
         if (appender.isStarted()) {
-            context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(appender);
+            context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(new NonBlockingAppender(appender, context));
         } else {
             context.getLogger(Logging.class)
                     .warn("millrace.log-file: cannot write to {}; file logging is disabled", file);
@@ -99,7 +129,7 @@ public final class Logging {
             Encoder<ILoggingEvent> encoder) {
         RollingFileAppender<ILoggingEvent> appender = new RollingFileAppender<>();
         appender.setContext(context);
-        appender.setName("FILE");
+        appender.setName(file.toString());
         appender.setFile(file.toString());
 
         SizeAndTimeBasedRollingPolicy<ILoggingEvent> rolling = new SizeAndTimeBasedRollingPolicy<>();

@@ -88,10 +88,16 @@ final class OfflineLog implements Closeable {
 
     /** Opens the entries that precede a damaged frame. Throws {@code damage} if it is not in a segment. */
     static OfflineLog openBefore(Path directory, LogCorruptedException damage) throws IOException {
+        Storage storage = new ReadOnlyStorage(directory);
+        truncateAt(storage, damage);
+        return new OfflineLog(directory, storage);
+    }
+
+    /** Deletes a damaged frame and all later ones. Throws {@code damage} if it is not in a segment. */
+    static void truncateAt(Storage storage, LogCorruptedException damage) throws IOException {
         if (!SegmentHeader.isFileName(damage.file())) {
             throw damage;
         }
-        Storage storage = new ReadOnlyStorage(directory);
         for (String name : storage.list()) {
             if (SegmentHeader.isFileName(name) && name.compareTo(damage.file()) > 0) {
                 storage.delete(name);
@@ -100,8 +106,8 @@ final class OfflineLog implements Closeable {
         storage.delete(SegmentIndex.fileNameFor(damage.file()));
         try (StorageFile file = storage.open(damage.file())) {
             file.truncate(damage.position());
+            file.flush();
         }
-        return new OfflineLog(directory, storage);
     }
 
     /** Returns the subdirectories that are named like a replica, sorted. Quarantined logs are not included. */

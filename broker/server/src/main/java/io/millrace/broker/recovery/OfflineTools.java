@@ -21,7 +21,7 @@ public final class OfflineTools {
     @SuppressWarnings("UnusedVariable") // Read by picocli.
     private boolean help;
 
-    @Command(name = "log", description = "Read the logs of a stopped broker or an object store without changing them.")
+    @Command(name = "log", description = "Read or repair the logs of a stopped broker, or read an object store.")
     private static final class LogCommands {}
 
     private OfflineTools() {}
@@ -36,7 +36,8 @@ public final class OfflineTools {
         return new CommandLine(new OfflineTools())
                 .addSubcommand(new CommandLine(new LogCommands())
                         .addSubcommand(new LogDumpCommand(out, errors))
-                        .addSubcommand(new LogVerifyCommand(out)))
+                        .addSubcommand(new LogVerifyCommand(out))
+                        .addSubcommand(new AcceptLossCommand(out)))
                 .addSubcommand(new RecoverCommand(out))
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .setExecutionExceptionHandler((thrown, command, parsed) -> {

@@ -78,12 +78,16 @@ class LoggingTest {
                         Map.of("millrace.broker-id", "1", "millrace.log-file", file.toString())),
                 context);
         logger.info("hello");
+        Logging.flush(Logging.queuesOf(context.getLogger(Logger.ROOT_LOGGER_NAME)))
+                .join();
 
         assertThat(line(console)).endsWith(" INFO  [broker 1] LoggingTest hello\n");
         assertThat(Files.readString(file)).endsWith(" INFO  [broker 1] LoggingTest hello\n");
 
         context.getMDCAdapter().put("trace_id", "4bf9");
         logger.info("hello");
+        Logging.flush(Logging.queuesOf(context.getLogger(Logger.ROOT_LOGGER_NAME)))
+                .join();
         assertThat(line(console)).endsWith(" hello trace_id=4bf9\n");
         assertThat(Files.readString(file)).endsWith(" hello trace_id=4bf9\n");
     }

@@ -30,6 +30,7 @@ import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.FrequentCheck;
 import io.millrace.partition.replica.compaction.ReplicaCompaction;
 import io.millrace.partition.replica.fetch.ReadHandler;
+import io.millrace.partition.replica.produce.ReserveWrites;
 import io.millrace.partition.replica.produce.WriteAdmission;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
@@ -43,7 +44,6 @@ import io.millrace.raft.log.LogClosedException;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.Disk;
-import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.JournalOutOfSpace;
@@ -222,7 +222,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 spec.otherReplicas(),
                 OffsetReader.recordBatches(),
                 snapshotMachines,
-                ProducerSnapshotStore::deleteAll);
+                ProducerSnapshotStore::deleteAll,
+                batches -> ReserveWrites.usesReserve(spec.id().topic(), batches));
         long segmentBytes = spec.segments().bytes().orElse(context.log().segmentBytes());
         ActorRef<RaftCommand> member = actor.spawn(
                 RaftActor.create(
@@ -469,7 +470,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onRetryOpen() {
-        if (!raftStopped || disk.space() != DiskSpace.NORMAL) {
+        if (!raftStopped || !disk.space().hasReserve()) {
             timers.startSingleTimer(RetryOpen.INSTANCE, supervision.reopenAfter());
             return this;
         }

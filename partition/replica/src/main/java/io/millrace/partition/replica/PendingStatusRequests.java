@@ -11,6 +11,9 @@ import java.util.List;
 
 /** Coalesces concurrent status requests to a replica into a single request to its Raft actor. */
 public final class PendingStatusRequests {
+    /** The Raft actor does not respond while its disk hangs. The senders of older requests have given up. */
+    private static final int WAITING_MAX = 256;
+
     private final ActorRef<RaftCommand> raft;
     private final ActorRef<RaftStatus> statusReceiver;
     private final List<GetStatus> waiting = new ArrayList<>();
@@ -29,6 +32,9 @@ public final class PendingStatusRequests {
     public void add(GetStatus request) {
         if (waiting.isEmpty()) {
             raft.tell(new RaftCommand.GetStatus(statusReceiver));
+        }
+        if (waiting.size() == WAITING_MAX) {
+            waiting.remove(0);
         }
         waiting.add(request);
     }

@@ -37,9 +37,6 @@ import org.slf4j.LoggerFactory;
  */
 final class ReplicaTiering {
     private static final int READ_BYTES = 1 << 20;
-    /** Each report can make the leader resend its in-flight window. */
-    private static final int CHECKS_PER_FULL_DISK_REPORT = 30;
-
     private static final RateLimitedLog FAILURES = new RateLimitedLog(LoggerFactory.getLogger(ReplicaTiering.class));
 
     /** The end of a background step. {@code prepared} is present if a manifest is ready to be committed. */
@@ -56,7 +53,6 @@ final class ReplicaTiering {
     private final ReplicaContext context;
     private long nowMillis;
     private boolean isStoreShared;
-    private long fullDiskChecks;
 
     // The state of a leader. A change of the role resets it.
     private @Nullable UploadScheduler scheduler;
@@ -94,10 +90,6 @@ final class ReplicaTiering {
     void onCheck(TieringCheck check) {
         nowMillis = check.nowMillis();
         isStoreShared = check.isStoreShared();
-        if (!context.disk().space().followersAcceptRecords() && ++fullDiskChecks % CHECKS_PER_FULL_DISK_REPORT == 0) {
-            // This follower accepts no MANIFEST entry, so it learns of uploads only from a snapshot.
-            raft.tell(RaftCommand.ReportDroppedEntries.INSTANCE);
-        }
         advance();
     }
 

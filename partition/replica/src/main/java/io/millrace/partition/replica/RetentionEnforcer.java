@@ -76,6 +76,10 @@ final class RetentionEnforcer {
         if (state.isStopped() || !state.isOpen() || !producerState.hasAllCommitted()) {
             return;
         }
+        if (!disk.space().followersAcceptRecords()) {
+            // A follower that has dropped records learns of deletions and uploads only from a snapshot.
+            raft.tell(RaftCommand.ReportDroppedEntries.INSTANCE);
+        }
         List<SegmentSummary> segments = state.log().segments();
         if (decidesRetention()) {
             // Read after the segments, so that no records are missed if segments were just replaced.
@@ -96,7 +100,7 @@ final class RetentionEnforcer {
 
     private boolean decidesRetention() {
         if (state.spec().tiering().isEmpty() && state.manifest() == null) {
-            // A follower with a full disk accepts no entries, so the leader's decisions cannot reach it.
+            // A follower with a full disk falls behind, so the leader's decisions may not reach it.
             return state.isServing() || !disk.space().followersAcceptRecords();
         }
         // While older records are only in the remote log, they must expire first. ReplicaTiering applies that rule.

@@ -27,12 +27,16 @@ public final class CacheBudget {
         }
     }
 
+    /** Entries that are not on disk yet may use this much even of a smaller budget, so that writes can overlap. */
+    private static final long UNFLUSHED_BYTES_MIN = 32 << 20;
+
     private final Limits limits;
 
     /** The last known size of each cache, least recently modified first. */
     private final Map<EntryCache, Long> sizes = new LinkedHashMap<>(16, 0.75f, true);
 
     private long sizeBytes;
+    private volatile boolean full;
 
     public CacheBudget(Limits limits) {
         this.limits = limits;
@@ -51,6 +55,12 @@ public final class CacheBudget {
             other.evictUnpinned();
             updateSize(other);
         }
+        full = sizeBytes > Math.max(limits.bytes(), UNFLUSHED_BYTES_MIN);
+    }
+
+    /** Returns whether the entries that wait for the disk exceed the budget. No log should accept more then. */
+    public boolean isFull() {
+        return full;
     }
 
     private void updateSize(EntryCache cache) {

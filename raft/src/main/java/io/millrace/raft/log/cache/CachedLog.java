@@ -58,6 +58,7 @@ public final class CachedLog implements ReplicaLog {
     private final SegmentedLog log;
     private final long unflushedBytesMax;
     private final Executor blocking;
+    private final CacheBudget caches;
     private final EntryCache cache;
     private final ReadAheadCache readAheadCache;
     private final ValidatedSliceCache slices;
@@ -71,6 +72,8 @@ public final class CachedLog implements ReplicaLog {
     private volatile long restartIndex;
 
     private volatile boolean released;
+    /** Whether {@link #isBehind} has returned true since the last call of {@link #hasCaughtUp} that did. */
+    private volatile boolean reportedBehind;
 
     /** All appended entries up to this index are in the files. Written only by the Raft actor. */
     private volatile long flushedIndex;
@@ -91,6 +94,7 @@ public final class CachedLog implements ReplicaLog {
         this.monotonicMillis = monotonicMillis;
         this.unflushedBytesMax = unflushedBytesMax;
         this.blocking = blocking;
+        this.caches = caches;
         this.cache = new EntryCache(caches, offsets, log.nextOffset());
         onFlushed(log.lastPosition().index());
     }
@@ -397,7 +401,25 @@ public final class CachedLog implements ReplicaLog {
 
     @Override
     public boolean isBehind() {
-        return cache.pinnedBytes() > unflushedBytesMax;
+        if (!hasTooManyUnflushedBytes()) {
+            return false;
+        }
+        reportedBehind = true;
+        return hasTooManyUnflushedBytes(); // A flush may have missed the flag.
+    }
+
+    /** Returns true once when the log is no longer {@link #isBehind}. Call it after each {@link #onFlushed}. */
+    public boolean hasCaughtUp() {
+        if (!reportedBehind || hasTooManyUnflushedBytes()) {
+            return false;
+        }
+        reportedBehind = false;
+        return true;
+    }
+
+    /** A log without unflushed entries may add one proposal even to a full budget, because no flush would wake it. */
+    private boolean hasTooManyUnflushedBytes() {
+        return cache.pinnedBytes() > (caches.isFull() ? 0 : unflushedBytesMax);
     }
 
     public LogPosition start() {

@@ -30,6 +30,12 @@ final class RedoFile implements Closeable {
         void visit(RedoRecord record) throws IOException;
     }
 
+    /** Receives the places where durable groups are unreadable. */
+    interface GapVisitor {
+        /** @param oneGroup whether the gap is known to hold only one group */
+        void visit(String problem, boolean oneGroup) throws IOException;
+    }
+
     private final String name;
     private final StorageFile file;
     private final long salt;
@@ -80,29 +86,36 @@ final class RedoFile implements Closeable {
     }
 
     /**
-     * Reads all records, except those of a torn last group.
-     *
-     * @throws IOException if a valid group follows an invalid one, which must therefore have been durable
+     * Reads all records, except those of invalid groups. An invalid last group is torn. Any other must have been
+     * durable, and is reported as a gap.
      */
-    void read(Visitor visitor) throws IOException {
+    void read(Visitor visitor, GapVisitor gaps) throws IOException {
         ByteBuffer group = BufferPool.SHARED.acquire();
         try {
-            long position = 0;
-            while (readGroup(position, group)) {
+            long expected = 0;
+            for (long position = 0, size = file.size(); position < size; ) {
+                if (!readGroup(position, group)) {
+                    position += ChannelFile.BLOCK_BYTES;
+                    continue;
+                } else if (position > expected) {
+                    gaps.visit(name + " is corrupt at byte " + expected, isOneGroup(expected, position));
+                }
                 while (group.hasRemaining()) {
                     visitor.visit(RedoRecord.readFrom(group));
                 }
                 position += padded(group.limit());
-            }
-            for (long later = position, size = file.size(); later < size; later += ChannelFile.BLOCK_BYTES) {
-                if (readGroup(later, group)) {
-                    throw new IOException(name + " is corrupt at byte " + position
-                            + ", so any replica on this broker may" + " lack its last entries");
-                }
+                expected = position;
             }
         } finally {
             BufferPool.SHARED.release(group);
         }
+    }
+
+    private boolean isOneGroup(long start, long end) throws IOException {
+        ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES);
+        file.read(header, start);
+        return end - start == ChannelFile.BLOCK_BYTES
+                || (header.getLong(0) == salt + start && padded(header.getInt(LENGTH)) == end - start);
     }
 
     /** Returns whether a valid group starts here. If so, its records remain in the buffer. */

@@ -3,6 +3,7 @@ package io.millrace.raft.log.redo;
 import io.millrace.raft.log.segment.SegmentFile;
 import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.segment.SegmentWriter;
+import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.model.Payload;
@@ -15,7 +16,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
@@ -108,12 +108,13 @@ public final class RedoLog implements AutoCloseable {
      * @param replicas the parent of the logs' directories
      * @param bytesMax the size on disk at which appends are refused; a checkpoint starts at half of it
      * @param fsyncNanos receives the duration of each group's write and fsync
-     * @throws IOException if the redo log is corrupt, or the disk fails
+     * @throws IOException if the disk fails
      */
-    public static RedoLog start(Path directory, Path replicas, long bytesMax, LongConsumer fsyncNanos)
+    public static RedoLog start(
+            Path directory, Path replicas, long bytesMax, LongConsumer fsyncNanos, DiskOperations operations)
             throws IOException {
         RedoReplay.run(directory, replicas);
-        Storage storage = FileStorage.in(directory);
+        Storage storage = operations.track(FileStorage.in(directory));
         ExecutorService commits = Executors.newSingleThreadExecutor(new DefaultThreadFactory("redo-commit", true));
         ScheduledExecutorService checkpoints =
                 Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("redo-checkpoint", true));
@@ -327,8 +328,9 @@ public final class RedoLog implements AutoCloseable {
             // The new file may have a barrier. No further one can follow, because it would wait for this checkpoint.
             List<String> files = new ArrayList<>(sealFiles());
             files.retainAll(directory.list()); // An earlier checkpoint may have failed after deleting some.
-            new RedoReplay(log -> failed.contains(log) ? replicas.find(log) : Optional.empty())
-                    .replay(directory, files);
+            new RedoReplay(replicas, failed::contains).replay(directory, files, (problem, oneGroup) -> {
+                throw new IOException(problem);
+            });
         }
     }
 

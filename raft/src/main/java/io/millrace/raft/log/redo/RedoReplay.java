@@ -9,16 +9,24 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The replay of a redo log into the segments after a crash. It can itself be interrupted and repeated. */
+/**
+ * The replay of a redo log into the segments after a crash. It can itself be interrupted and repeated.
+ *
+ * <p>A corrupt group does not say which logs had records in it, so all logs get a {@link LossMark}. The other groups are
+ * still replayed. Each barrier is in two groups. Records before a gap that may hold both are skipped, because they may
+ * have been cancelled.
+ */
 public final class RedoReplay {
     private static final Logger LOG = LoggerFactory.getLogger(RedoReplay.class);
 
@@ -26,10 +34,21 @@ public final class RedoReplay {
     interface Logs {
         Optional<Storage> find(String name) throws IOException;
 
+        List<String> names() throws IOException;
+
         static Logs in(Path replicas) {
-            return name -> Files.isDirectory(replicas.resolve(name))
-                    ? Optional.of(FileStorage.in(replicas.resolve(name)))
-                    : Optional.empty();
+            return new Logs() {
+                @Override
+                public Optional<Storage> find(String name) throws IOException {
+                    Path directory = replicas.resolve(name);
+                    return Files.isDirectory(directory) ? Optional.of(FileStorage.in(directory)) : Optional.empty();
+                }
+
+                @Override
+                public List<String> names() throws IOException {
+                    return FileStorage.in(replicas).list();
+                }
+            };
         }
     }
 
@@ -37,6 +56,9 @@ public final class RedoReplay {
     private record Target(long salt, @Nullable StorageFile file) {}
 
     private final Logs logs;
+    private final Predicate<String> selected;
+    /** The number of gaps that may hide a barrier, and that the replay has not passed yet. */
+    private int wideGapsAhead;
 
     /** The number of each log's barriers that the replay has not passed yet. */
     private final Map<String, Integer> barriersAhead = new HashMap<>();
@@ -44,15 +66,16 @@ public final class RedoReplay {
     /** The segment of each log's latest record. */
     private final Map<String, Target> targets = new LinkedHashMap<>();
 
-    RedoReplay(Logs logs) {
+    RedoReplay(Logs logs, Predicate<String> selected) {
         this.logs = logs;
+        this.selected = selected;
     }
 
     /**
      * Replays and empties a redo log, if one exists. No log may be open.
      *
      * @param replicas the parent of the logs' directories
-     * @throws IOException if the redo log is corrupt, or the disk fails
+     * @throws IOException if the disk fails
      */
     public static void run(Path directory, Path replicas) throws IOException {
         if (Files.isDirectory(directory)) {
@@ -70,19 +93,40 @@ public final class RedoReplay {
         List<String> names = RedoFile.names(directory);
         if (!names.isEmpty()) {
             LOG.info("Replaying the redo log in {} after an unclean shutdown", directory);
-            new RedoReplay(logs).replay(directory, names);
+            List<String> problems = new ArrayList<>();
+            new RedoReplay(logs, log -> true).replay(directory, names, (problem, oneGroup) -> problems.add(problem));
+            if (!problems.isEmpty()) {
+                LOG.error(
+                        "The redo log has lost data: {}. The replicas on this broker cannot vote until they have"
+                                + " caught up. See \"The redo log is corrupt\" in docs/guides/recovery.md",
+                        problems.get(0));
+                for (String log : logs.names()) {
+                    Optional<Storage> storage = logs.find(log);
+                    if (storage.isPresent()) {
+                        LossMark.suspect(storage.get());
+                    }
+                }
+            }
             RedoFile.deleteInOrder(directory, names);
         }
     }
 
     /** Writes the records of these files, which must include the newest one, and flushes their segments. */
-    void replay(Storage directory, List<String> names) throws IOException {
+    void replay(Storage directory, List<String> names, RedoFile.GapVisitor gaps) throws IOException {
         try {
             read(
                     directory,
                     names,
-                    record -> barriersAhead.merge(record.log(), record.isBarrier() ? 1 : 0, Integer::sum));
-            read(directory, names, record -> naming(record.log(), () -> apply(record)));
+                    record -> barriersAhead.merge(record.log(), record.isBarrier() ? 1 : 0, Integer::sum),
+                    (problem, oneGroup) -> {
+                        gaps.visit(problem, oneGroup);
+                        wideGapsAhead += oneGroup ? 0 : 1;
+                    });
+            read(
+                    directory,
+                    names,
+                    record -> naming(record.log(), () -> apply(record)),
+                    (problem, oneGroup) -> wideGapsAhead -= oneGroup ? 0 : 1);
             for (String log : List.copyOf(targets.keySet())) {
                 naming(log, () -> finish(log));
             }
@@ -107,10 +151,11 @@ public final class RedoReplay {
         }
     }
 
-    private static void read(Storage directory, List<String> names, RedoFile.Visitor visitor) throws IOException {
+    private static void read(Storage directory, List<String> names, RedoFile.Visitor visitor, RedoFile.GapVisitor gaps)
+            throws IOException {
         for (String name : names) {
             try (RedoFile file = new RedoFile(name, directory.open(name))) {
-                file.read(visitor);
+                file.read(visitor, gaps);
             }
         }
     }
@@ -118,7 +163,9 @@ public final class RedoReplay {
     private void apply(RedoRecord record) throws IOException {
         if (record.isBarrier()) {
             barriersAhead.merge(record.log(), -1, Integer::sum);
-        } else if (barriersAhead.getOrDefault(record.log(), 0) == 0) {
+        } else if (wideGapsAhead == 0
+                && barriersAhead.getOrDefault(record.log(), 0) == 0
+                && selected.test(record.log())) {
             Target target = targets.get(record.log());
             if (target == null || target.salt() != record.salt()) {
                 finish(record.log());

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /** The disk shared by all replicas of a broker. Tests substitute one that fails, is slow or fills up. */
 public interface Disk {
@@ -29,10 +30,15 @@ public interface Disk {
      * @param directory contains one subdirectory per replica, named after its group
      */
     static Disk in(Path directory, Supplier<DiskSpace> space) {
+        return in(directory, space, storage -> storage);
+    }
+
+    /** Like {@link #in(Path, Supplier)}, with a wrapper around each replica's storage. */
+    static Disk in(Path directory, Supplier<DiskSpace> space, UnaryOperator<Storage> wrapper) {
         return new Disk() {
             @Override
             public Storage storageOf(MemberId replica) throws IOException {
-                return FileStorage.in(directory.resolve(replica.group()));
+                return wrapper.apply(FileStorage.in(directory.resolve(replica.group())));
             }
 
             @Override

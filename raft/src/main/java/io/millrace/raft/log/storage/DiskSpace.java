@@ -10,21 +10,27 @@ public enum DiskSpace {
 
     /**
      * Leaders on this broker reject new records. Followers keep replicating, because their leaders' brokers may have
-     * enough space.
+     * enough space. Writes that let clients drain or delete data continue, and use the reserve.
      */
     LOW,
 
     /**
      * Followers also stop appending records. They neither acknowledge nor block writes, so their groups continue with
-     * the other members. The remaining space is reserved for small writes: elections, the journal and cluster metadata.
+     * the other members. The writes that may use the reserve continue.
      */
-    EXHAUSTED;
+    EXHAUSTED,
+    /** The reserve is used up. The remaining space is kept for the journal and the cluster metadata. */
+    FULL;
+
+    public boolean hasReserve() {
+        return this != FULL;
+    }
 
     public boolean leadersAcceptRecords() {
         return this == NORMAL;
     }
 
     public boolean followersAcceptRecords() {
-        return this != EXHAUSTED;
+        return this == NORMAL || this == LOW;
     }
 }

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -81,6 +82,36 @@ class CachedLogTest {
             reads.removeFirst().run();
         }
         return read.toCompletableFuture().join();
+    }
+
+    @Test
+    void unflushedEntriesOfAllLogsShareOneBound() {
+        CacheBudget budget = new CacheBudget(new CacheBudget.Limits(0, 0));
+        List<CachedLog> logs = Stream.generate(() -> new CachedLog(
+                        log,
+                        OffsetReader.withoutOffsets(),
+                        budget,
+                        8 << 20,
+                        reads::add,
+                        readAheadCache,
+                        slices,
+                        () -> 0))
+                .limit(40)
+                .toList();
+        List<Entry> megabyte = List.of(new Entry(6, 1, EntryType.DATA, Payload.wrap(new byte[1 << 20])));
+
+        logs.subList(0, 31).forEach(each -> each.onAppended(megabyte));
+        assertThat(logs).noneMatch(CachedLog::isBehind);
+        logs.get(31).onAppended(megabyte);
+        assertThat(budget.isFull()).isTrue();
+        assertThat(logs.subList(0, 32)).allMatch(CachedLog::isBehind);
+
+        logs.get(0).onFlushed(6);
+        assertThat(budget.isFull()).isFalse();
+        logs.get(1).onFlushed(6);
+        assertThat(logs.get(1).hasCaughtUp())
+                .as("although another log has freed the budget")
+                .isTrue();
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.millrace.raft.log.redo;
 import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.storage.Storage;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
@@ -21,12 +22,26 @@ public final class RedoFixture {
         this.storage = storage;
         this.log = new RedoLog(
                 storage,
-                name -> Optional.of(replicas.apply(name)),
+                logsOf(name -> Optional.of(replicas.apply(name))),
                 bytesMax,
                 new RedoLog.Threads(commits::add, checkpoints::add, () -> {}),
                 random::nextLong,
                 nanos -> {});
         log.policy().onGroup(2);
+    }
+
+    static RedoReplay.Logs logsOf(Function<String, Optional<Storage>> logs, String... names) {
+        return new RedoReplay.Logs() {
+            @Override
+            public Optional<Storage> find(String name) {
+                return logs.apply(name);
+            }
+
+            @Override
+            public List<String> names() {
+                return List.of(names);
+            }
+        };
     }
 
     public void commit() {

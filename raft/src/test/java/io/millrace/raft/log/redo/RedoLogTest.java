@@ -9,6 +9,8 @@ import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentHeader;
+import io.millrace.raft.log.storage.ChannelFile;
+import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.model.Entry;
@@ -24,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class RedoLogTest {
     private final SimulatedStorage storage = new SimulatedStorage();
-    private final RedoFixture redo = new RedoFixture(new SimulatedStorage(), name -> storage, 4 * 4096, new Random(1));
+    private RedoFixture redo = new RedoFixture(new SimulatedStorage(), name -> storage, 4 * 4096, new Random(1));
     private final List<Entry> entries = new ArrayList<>();
 
     private SegmentedLog open(Storage directory, String name) throws IOException {
@@ -42,7 +44,7 @@ class RedoLogTest {
     }
 
     private List<Entry> replay() throws IOException {
-        RedoReplay.run(redo.storage, name -> Optional.of(storage));
+        RedoReplay.run(redo.storage, RedoFixture.logsOf(name -> Optional.of(storage), "a"));
         return SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.recordBatches())
                 .read(1, 100, 1 << 20);
     }
@@ -108,16 +110,41 @@ class RedoLogTest {
     }
 
     @Test
-    void corruptionBeforeTheLastGroupIsReported() throws IOException {
+    void corruptionBeforeTheLastGroupMarksAllLogs() throws IOException {
         SegmentedLog log = open(storage, "a");
         append(log);
         append(log);
         for (int position = 0; position < 200; position++) {
             SimulatedStorage damaged = redo.storage.copy();
+            SimulatedStorage idle = new SimulatedStorage();
+            SimulatedStorage busy = storage.copy();
             damaged.flipBit(damaged.list().get(0), position, position % 8);
-            assertThatThrownBy(() -> RedoReplay.run(damaged, name -> Optional.of(storage)))
-                    .hasMessageContaining("is corrupt at byte 0");
+
+            RedoReplay.run(damaged, RedoFixture.logsOf(name -> Optional.of(name.equals("a") ? busy : idle), "a", "b"));
+
+            idle.crash(new Random(position));
+            assertThat(List.of(LossMark.read(busy), LossMark.read(idle))).containsOnly(LossMark.SUSPECTED);
+            assertThat(damaged.list()).isEmpty();
         }
+        assertThat(replay()).isEqualTo(entries);
+        assertThat(LossMark.read(storage)).isEqualTo(LossMark.NONE);
+    }
+
+    @Test
+    void truncatedEntriesStayAwayAlthoughBothBarriersAreCorrupt() throws IOException {
+        redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 20, new Random(1));
+        SegmentedLog log = open(storage, "a");
+        append(log);
+        append(log);
+        log.truncateFrom(2);
+        var other = open(new SimulatedStorage(), "b").appendShared(entries.subList(0, 1));
+        redo.commit();
+        assertThat(other.orElseThrow().durable()).isCompleted();
+        for (int group : new int[] {2, 3}) {
+            redo.storage.flipBit(redo.storage.list().get(0), group * ChannelFile.BLOCK_BYTES, 0);
+        }
+
+        assertThat(replay()).isEqualTo(entries.subList(0, 1));
     }
 
     @Test
@@ -141,7 +168,7 @@ class RedoLogTest {
         Path segment = root.resolve("a").resolve(SegmentHeader.fileName(1));
         entries.addAll(entriesAfter(entries, 5, 1, 1_000));
         byte[] beforeAppend;
-        try (RedoLog real = RedoLog.start(root.resolve("redo"), root, 1 << 20, nanos -> {});
+        try (RedoLog real = RedoLog.start(root.resolve("redo"), root, 1 << 20, nanos -> {}, new DiskOperations());
                 SegmentedLog log = SegmentedLog.openShared(
                         FileStorage.in(root.resolve("a")),
                         LogSettings.DEFAULT,
@@ -158,7 +185,8 @@ class RedoLogTest {
         assertThat(root.resolve("redo")).isEmptyDirectory();
         Files.write(segment, beforeAppend);
 
-        RedoLog.start(root.resolve("crashed"), root, 0, nanos -> {}).close();
+        RedoLog.start(root.resolve("crashed"), root, 0, nanos -> {}, new DiskOperations())
+                .close();
 
         try (SegmentedLog log = SegmentedLog.open(
                 FileStorage.in(root.resolve("a")), LogSettings.DEFAULT, OffsetReader.recordBatches())) {

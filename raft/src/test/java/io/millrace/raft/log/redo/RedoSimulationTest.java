@@ -3,7 +3,7 @@ package io.millrace.raft.log.redo;
 import static io.millrace.raft.log.LogFixtures.entriesAfter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.LogFixtures;
@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -32,28 +33,38 @@ class RedoSimulationTest {
     private static final int SEEDS = Integer.getInteger("millrace.redo.seeds", 150);
     private static final LogSettings SETTINGS = new LogSettings(8_000, 500, 1_024);
 
+    private static final String LOST = "a durable entry was lost";
+    private static final String RETURNED = "a truncated entry has returned";
+
+    /** A planted bug, with the violation that the simulation must report for it. */
     enum Bug {
-        NONE,
-        NO_REPLAY,
-        DURABLE_BEFORE_COMMIT,
-        TRUNCATION_WITHOUT_BARRIER
+        NONE(""),
+        NO_REPLAY(LOST),
+        DURABLE_BEFORE_COMMIT(LOST),
+        TRUNCATION_WITHOUT_BARRIER(RETURNED);
+
+        final String violation;
+
+        Bug(String violation) {
+            this.violation = violation;
+        }
     }
 
     @Test
     void durableEntriesSurviveAndTruncatedOnesStayAway() {
-        runSeeds(Bug.NONE);
+        for (int seed = 0; seed < SEEDS; seed++) {
+            assertThatCode(new Simulation(seed, Bug.NONE)::run)
+                    .as("seed %s", seed)
+                    .doesNotThrowAnyException();
+        }
     }
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void findsPlantedBug(Bug bug) {
-        assertThatThrownBy(() -> runSeeds(bug)).isInstanceOf(AssertionError.class);
-    }
-
-    private static void runSeeds(Bug bug) {
-        for (int seed = 0; seed < SEEDS; seed++) {
-            assertThatCode(new Simulation(seed, bug)::run).as("seed %s", seed).doesNotThrowAnyException();
-        }
+        assertThat(IntStream.range(0, SEEDS).mapToObj(seed -> catchThrowable(new Simulation(seed, bug)::run)))
+                .anySatisfy(thrown ->
+                        assertThat(thrown).isInstanceOf(AssertionError.class).hasMessageContaining(bug.violation));
     }
 
     private static final class Simulation {
@@ -121,8 +132,8 @@ class RedoSimulationTest {
                     injectFault();
                 }
                 try {
-                    RedoReplay.run(
-                            redoStorage, name -> Optional.of(storageOf(name)).filter(any -> bug != Bug.NO_REPLAY));
+                    RedoReplay.run(redoStorage, RedoFixture.logsOf(name -> Optional.of(storageOf(name))
+                            .filter(any -> bug != Bug.NO_REPLAY)));
                     break;
                 } catch (IOException e) {
                     if (!hasFault) {
@@ -158,8 +169,10 @@ class RedoSimulationTest {
                 SegmentedLog opened = storage.openLog(
                         SETTINGS, OffsetReader.recordBatches(), random::nextLong, redo.handle(redoName));
                 int last = (int) opened.lastPosition().index();
-                assertThat(last).isBetween((int) durableIndex, entries.size());
+                assertThat(last).as(LOST).isGreaterThanOrEqualTo((int) durableIndex);
+                assertThat(last).as(RETURNED).isLessThanOrEqualTo(entries.size());
                 assertThat(opened.read(opened.firstIndex(), last, Integer.MAX_VALUE))
+                        .as(RETURNED)
                         .isEqualTo(entries.subList((int) opened.start().index(), last));
                 keep(last);
                 log = opened;

@@ -9,6 +9,7 @@ import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.Grant;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ListEdits;
@@ -23,9 +24,12 @@ import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SecurityError;
 import io.millrace.node.error.TopicError;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -56,7 +60,8 @@ public final class ControllerClient {
     private static final ApiError BUSY = new ClusterError.ControllerUnavailable(
             "the caller has used its fair share of the " + REQUESTS_MAX + " controller_requests; retry later");
 
-    private final WorkBacklog inFlight = new WorkBacklog("controller_requests", REQUESTS_MAX);
+    private final WorkBacklog inFlight;
+    private final Optional<Grant> grant;
     private final ActorSystem<?> system;
     private final ActorRef<ControllerCommand> controller;
     private final LongSupplier appliedIndex;
@@ -80,6 +85,27 @@ public final class ControllerClient {
         this.controller = controller;
         this.appliedIndex = appliedIndex;
         this.retryInterval = retryInterval;
+        this.inFlight = new WorkBacklog("controller_requests", REQUESTS_MAX);
+        this.grant = Optional.empty();
+    }
+
+    private ControllerClient(ControllerClient base, Optional<Grant> grant) {
+        this.system = base.system;
+        this.controller = base.controller;
+        this.appliedIndex = base.appliedIndex;
+        this.retryInterval = base.retryInterval;
+        this.inFlight = base.inFlight;
+        this.grant = grant;
+    }
+
+    /**
+     * Returns a client whose changes the controller makes only if the grant still holds. Otherwise they fail with
+     * {@code NOT_AUTHORIZED}.
+     *
+     * @param grant empty without security
+     */
+    public ControllerClient with(Optional<Grant> grant) {
+        return new ControllerClient(this, grant);
     }
 
     /**
@@ -330,7 +356,7 @@ public final class ControllerClient {
 
     @FunctionalInterface
     private interface Request {
-        ControllerCommand of(long timeoutMillis, ActorRef<ControllerReply> replyTo);
+        ControllerCommand.Request of(long timeoutMillis, ActorRef<ControllerReply> replyTo);
     }
 
     private CompletionStage<ControllerReply> ask(String topic, Duration timeout, Request request) {
@@ -433,7 +459,10 @@ public final class ControllerClient {
                             controller,
                             replyTo -> {
                                 latest.set(replyTo);
-                                return request.of(controllerTimeoutMillis, replyTo);
+                                var command = request.of(controllerTimeoutMillis, replyTo);
+                                return grant.isEmpty()
+                                        ? command
+                                        : new ControllerCommand.OnBehalfOf(grant.get(), command);
                             },
                             remaining,
                             system.scheduler())
@@ -546,6 +575,11 @@ public final class ControllerClient {
             return new ClusterError.UnknownBroker(r.brokerId());
         } else if (reply instanceof ControllerReply.Rejected r) {
             return new ClusterError.ReassignmentRefused(r.problem());
+        } else if (reply instanceof ControllerReply.NotAuthorized r) {
+            Resource resource = r.grant().resource();
+            Operation operation = r.grant().operations().stream().findFirst().orElse(Operation.ALL);
+            return new SecurityError.NotAuthorized(
+                    operation.name(), resource.type().name(), resource.name());
         } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
             return new ClusterError.VoterChangeRefused(r.problem());
         } else if (reply instanceof ControllerReply.Unavailable r) {

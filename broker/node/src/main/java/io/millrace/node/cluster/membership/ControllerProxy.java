@@ -24,6 +24,7 @@ public final class ControllerProxy {
     private final LongSupplier monotonicMillis;
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
     private Optional<ActorRef<ControllerCommand>> controller = Optional.empty();
+    private boolean checksGrants;
     private long neededUntilMillis = Long.MIN_VALUE;
 
     public ControllerProxy(LongSupplier monotonicMillis) {
@@ -40,7 +41,7 @@ public final class ControllerProxy {
 
     synchronized void send(ControllerCommand command) {
         if (controller.isPresent()) {
-            controller.get().tell(command);
+            deliver(controller.get(), command);
         } else if (!(command instanceof ControllerCommand.ReportLoad)) {
             long deadlineMillis = monotonicMillis.getAsLong()
                     + (command instanceof ControllerCommand.Request request
@@ -56,15 +57,24 @@ public final class ControllerProxy {
         }
     }
 
-    /** Sends the waiting commands, except those whose senders have given up. */
-    synchronized void setController(Optional<ActorRef<ControllerCommand>> current) {
+    /**
+     * Sends the waiting commands, except those whose senders have given up.
+     *
+     * @param checksGrants see {@link MemberState#checksGrants}
+     */
+    synchronized void setController(Optional<ActorRef<ControllerCommand>> current, boolean checksGrants) {
         controller = current;
+        this.checksGrants = checksGrants;
         waiting.removeIf(held -> held.deadlineMillis <= monotonicMillis.getAsLong());
         current.ifPresent(found -> {
-            waiting.forEach(held -> found.tell(held.command));
+            waiting.forEach(held -> deliver(found, held.command));
             waiting.clear();
             neededUntilMillis = Long.MIN_VALUE;
         });
+    }
+
+    private void deliver(ActorRef<ControllerCommand> to, ControllerCommand command) {
+        to.tell(command instanceof ControllerCommand.OnBehalfOf wrapped && !checksGrants ? wrapped.request() : command);
     }
 
     synchronized boolean needsController() {

@@ -13,6 +13,7 @@ import java.util.List;
  * @param needsController whether it has requests that wait for a controller
  * @param settled whether it is not shutting down, has working links to all brokers, and leads no lagging partition
  * @param lacksStore whether it has no object store for tiered topics
+ * @param checksGrants whether its controller understands {@code OnBehalfOf}, which release 2.0.0 does not
  */
 record MemberState(
         String address,
@@ -21,14 +22,15 @@ record MemberState(
         boolean hostsController,
         boolean needsController,
         boolean settled,
-        boolean lacksStore) {
+        boolean lacksStore,
+        boolean checksGrants) {
     /** The broker has not tried to join yet. */
     static final long NONE = -1;
 
     /** The broker is alone in an Akka cluster of its own. It does everything except host the controller. */
     static final long DETACHED = -2;
 
-    static final MemberState BOOTING = new MemberState("", NONE, Phase.BOOTING, false, false, false, false);
+    static final MemberState BOOTING = new MemberState("", NONE, Phase.BOOTING, false, false, false, false, false);
 
     private static final int FIXED_BYTES = 10;
 
@@ -45,7 +47,11 @@ record MemberState(
 
     Payload encode() {
         byte[] utf8 = address.getBytes(StandardCharsets.UTF_8);
-        int flags = (hostsController ? 1 : 0) | (needsController ? 2 : 0) | (settled ? 4 : 0) | (lacksStore ? 8 : 0);
+        int flags = (hostsController ? 1 : 0)
+                | (needsController ? 2 : 0)
+                | (settled ? 4 : 0)
+                | (lacksStore ? 8 : 0)
+                | (checksGrants ? 16 : 0);
         return Payload.wrap(ByteBuffer.allocate(FIXED_BYTES + utf8.length)
                 .putLong(generation)
                 .put((byte) List.of(Phase.values()).indexOf(phase))
@@ -72,6 +78,7 @@ record MemberState(
                         (flags & 1) != 0,
                         (flags & 2) != 0,
                         (flags & 4) != 0,
-                        (flags & 8) != 0);
+                        (flags & 8) != 0,
+                        (flags & 16) != 0);
     }
 }

@@ -202,7 +202,8 @@ public final class MembershipManager {
                 localController().isPresent(),
                 services.proxy.needsController(),
                 settled,
-                !services.hasStore);
+                !services.hasStore,
+                true);
     }
 
     /** Only a detached broker reads the result, so the partitions are not scanned while there is none. */
@@ -270,11 +271,13 @@ public final class MembershipManager {
                 .map(broker -> broker.id().brokerId())
                 .collect(Collectors.toCollection(TreeSet::new));
         services.liveness.publish(new LiveBrokers(up, new TreeSet<>(), withoutStore));
+        Optional<LiveBroker> host = rules.controllers(seen).stream().findFirst();
         services.proxy.setController(
-                rules.controllers(seen).stream().findFirst().flatMap(host -> {
-                    PeerRoute route = routes.get(host.id().brokerId());
+                host.flatMap(broker -> {
+                    PeerRoute route = routes.get(broker.id().brokerId());
                     return route == null ? localController() : Optional.of(messaging.refTo(route.peer(), CONTROLLER));
-                }));
+                }),
+                host.filter(broker -> broker.state().checksGrants()).isPresent());
         if (!own.equals(announced)) {
             services.peers.announce(own.encode());
             if (own.phase() == Phase.UP && announced.phase() != Phase.UP) {

@@ -39,6 +39,9 @@ final class MembershipRules {
     /** The time for a join while a broker or link is down, when partitions may need this broker for their majority. */
     private static final long URGENT_JOIN_MILLIS = 5_000;
 
+    /** How long a silent broker is waited for if only unregistered ones wait, which have no partitions and no clients. */
+    private static final long FIRST_START_MILLIS = 15_000;
+
     /** A member that is silent for this long is downed even if it blocks nothing. */
     private static final long GONE_MILLIS = 600_000;
 
@@ -185,9 +188,11 @@ final class MembershipRules {
     /** A sponsor that fails may not have gossiped the join, and the other members then ignore this broker forever. */
     private boolean hasJoinFailed(Observation seen, Phase phase) {
         boolean sponsorLost = phase == Phase.JOINING && upMembers(seen).noneMatch(member -> member.id.equals(sponsor));
-        boolean urgent = seen.metadata.registered.contains(self.brokerId)
-                && !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
         boolean joining = phase == Phase.NOT_JOINED || phase == Phase.JOINING;
+        if (!seen.metadata.registered.contains(self.brokerId)) {
+            return hasHeld(Condition.JOINING, joining, STUCK_MILLIS + FIRST_START_MILLIS);
+        }
+        boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
         return hasHeld(Condition.JOINING, joining, urgent ? URGENT_JOIN_MILLIS : STUCK_MILLIS) || sponsorLost;
     }
 
@@ -252,6 +257,10 @@ final class MembershipRules {
      * also learn of a new run first. The run that seems alive is then the old one, until the peer timeout.
      */
     private Optional<Long> replacedAfterMillis(Observation seen, Incarnation member) {
+        if (member.bootId == decisions.seedBootId() && find(seen, member).isPresent()) {
+            // A seed is detached until it has started its generation, and its next heartbeat may be late.
+            return Optional.of(patienceMillis(seen, self));
+        }
         return seen.live.stream()
                 .filter(broker -> broker.id.brokerId == member.brokerId)
                 .findFirst()
@@ -264,14 +273,21 @@ final class MembershipRules {
 
     /** Every change of Akka's membership waits for all members, so every silent member blocks it. */
     private long downAfterMillis(Observation seen) {
-        if (seen.live.stream().anyMatch(broker -> belongs(broker) && broker.state.phase() != Phase.UP)) {
-            return graceMillis;
-        } else if (!controllers(seen).isEmpty()) {
-            return GONE_MILLIS;
-        }
-        return seen.live.stream().anyMatch(broker -> broker.state.needsController())
+        boolean hasController = !controllers(seen).isEmpty();
+        long idleMillis = hasController ? GONE_MILLIS : Math.max(graceMillis, IDLE_CONTROLLER_MILLIS);
+        return seen.live.stream()
+                .filter(broker -> (belongs(broker) && broker.state.phase() != Phase.UP)
+                        || (!hasController && broker.state.needsController()))
+                .mapToLong(broker -> patienceMillis(seen, broker.id))
+                .min()
+                .orElse(idleMillis);
+    }
+
+    /** Returns how long a broker waits for a silent one. A first start can starve a small machine of CPU time. */
+    private long patienceMillis(Observation seen, Incarnation waiting) {
+        return seen.metadata.registered.contains(waiting.brokerId)
                 ? graceMillis
-                : Math.max(graceMillis, IDLE_CONTROLLER_MILLIS);
+                : Math.max(graceMillis, FIRST_START_MILLIS);
     }
 
     /** Avoids the seed of the failed generation, and prefers a broker that has joined nothing yet. */
@@ -283,7 +299,9 @@ final class MembershipRules {
         boolean noMember = hasHeld(
                 Condition.NO_MEMBER,
                 hasMajority && !seedIsStarting && upMembers(seen).findAny().isEmpty(),
-                areAllAlive(seen) ? 0 : graceMillis);
+                decisions.generation() == 0 || (areAllAlive(seen) && seen.metadata.registered.contains(self.brokerId))
+                        ? 0
+                        : patienceMillis(seen, self));
         boolean stuck = hasHeld(
                 Condition.NO_CONTROLLER, hasMajority && controllers(seen).size() != 1, STUCK_MILLIS + graceMillis);
         if (!noMember && !stuck) {

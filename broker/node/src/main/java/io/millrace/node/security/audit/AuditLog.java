@@ -15,9 +15,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /**
  * The record of authentication failures, denials and administrative changes, as one JSON object per line. Thread-safe.
@@ -44,8 +44,26 @@ public final class AuditLog {
         UNKNOWN
     }
 
+    /** The destination of the lines, which have no line terminator. It is thread-safe, and never blocks. */
+    @FunctionalInterface
+    public interface Output {
+        /** Writes a line, which may be dropped if the destination does not keep up. */
+        void write(String line);
+
+        /** Writes a line that is never dropped. The stage completes when it is written, or has waited for a while. */
+        default CompletionStage<?> writeChange(String line) {
+            write(line);
+            return CompletableFuture.completedFuture(null);
+        }
+
+        /** Returns whether so many changes wait to be written that no more must be made. */
+        default boolean isFull() {
+            return false;
+        }
+    }
+
     private final int brokerId;
-    private final Consumer<String> output;
+    private final Output output;
     private final Runnable onDenial;
     private final Clock clock;
     private final AuditRateLimiter failures;
@@ -54,10 +72,9 @@ public final class AuditLog {
     /**
      * Creates an audit log.
      *
-     * @param output receives each line, without a line terminator, from any thread
      * @param onDenial runs for each denial, including those that are suppressed
      */
-    public AuditLog(int brokerId, Consumer<String> output, Runnable onDenial) {
+    public AuditLog(int brokerId, Output output, Runnable onDenial) {
         this(
                 brokerId,
                 output,
@@ -66,7 +83,7 @@ public final class AuditLog {
                 CompletableFuture.delayedExecutor(WINDOW_SECONDS, TimeUnit.SECONDS));
     }
 
-    AuditLog(int brokerId, Consumer<String> output, Runnable onDenial, Clock clock, Executor afterWindow) {
+    AuditLog(int brokerId, Output output, Runnable onDenial, Clock clock, Executor afterWindow) {
         this.brokerId = brokerId;
         this.output = output;
         this.onDenial = onDenial;
@@ -110,8 +127,9 @@ public final class AuditLog {
      * @param action the name of the change, such as {@code create-topic}
      * @param details the arguments; a collection becomes an array, and an object other than a number or a boolean text
      * @param error the reason that was returned to the caller, unless the change succeeded
+     * @return see {@link Output#writeChange}
      */
-    public void change(
+    public CompletionStage<?> change(
             Principal principal,
             InetSocketAddress address,
             String action,
@@ -126,7 +144,12 @@ public final class AuditLog {
         ObjectNode fields = line.putObject("details");
         int elementsMax = outcome == Outcome.FAILURE ? REJECTED_DETAIL_ELEMENTS_MAX : DETAIL_ELEMENTS_MAX;
         new TreeMap<>(details).forEach((name, value) -> addDetail(fields, name, value, elementsMax));
-        write(line);
+        return output.writeChange(line.toString());
+    }
+
+    /** Returns whether changes must be refused, because they could not be recorded. */
+    public boolean isFull() {
+        return output.isFull();
     }
 
     /** Reports the events that have been suppressed so far. */
@@ -176,7 +199,7 @@ public final class AuditLog {
     }
 
     private void write(ObjectNode line) {
-        output.accept(line.toString());
+        output.write(line.toString());
     }
 
     private static String host(InetSocketAddress address) {

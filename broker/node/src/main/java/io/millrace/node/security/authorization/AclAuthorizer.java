@@ -1,14 +1,17 @@
 package io.millrace.node.security.authorization;
 
+import io.millrace.controller.api.Grant;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.node.security.AclDecision;
 import io.millrace.node.security.Authorizer;
+import io.millrace.node.security.Session;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import java.net.InetSocketAddress;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -82,6 +85,24 @@ public final class AclAuthorizer implements Authorizer {
     public boolean isSuperUser(Principal principal) {
         return isAuthenticatedUser(principal)
                 && (superUsers.contains(principal) || metadata.get().isSuperUser(principal));
+    }
+
+    @Override
+    public Optional<Grant> grant(
+            Session session, InetSocketAddress client, List<Operation> operations, Resource resource) {
+        Principal principal = session.principal();
+        boolean byPassword = session.mechanism().equals("password");
+        List<Operation> needed = superUsers.contains(principal) ? List.of() : operations;
+        return Optional.of(new Grant(principal, host(client), byPassword, needed, resource));
+    }
+
+    /** Returns whether a grant holds under the current metadata. A deleted user's ACL rules may remain. */
+    public boolean confirms(Grant grant) {
+        InetSocketAddress client = InetSocketAddress.createUnresolved(grant.host(), 0);
+        return (!grant.byPassword()
+                        || metadata.get().user(grant.principal().name()).isPresent())
+                && grant.operations().stream()
+                        .allMatch(operation -> allows(grant.principal(), client, operation, grant.resource()));
     }
 
     private static Optional<AclDecision> sourceDenial(

@@ -6,7 +6,10 @@ import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.Grant;
 import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
@@ -20,6 +23,17 @@ class ControllerProxyTest {
             TestInbox.<ControllerReply>create().getRef();
 
     @Test
+    void controllerOfAnOlderReleaseGetsTheRequestWithoutItsGrant() {
+        var delete = new ControllerCommand.DeleteTopic("a", 0, 1_000, replyTo);
+        var grant = new Grant(Principal.user("ann"), "10.0.0.1", true, List.of(), Resource.CLUSTER);
+        proxy.setController(Optional.of(controller.getRef()), false);
+
+        proxy.send(new ControllerCommand.OnBehalfOf(grant, delete));
+
+        assertThat(controller.getAllReceived()).containsExactly(delete);
+    }
+
+    @Test
     void commandIsHeldOnlyUntilItsSenderGivesUp() {
         ControllerCommand patient = new ControllerCommand.DeleteTopic("b", 0, 9_000, replyTo);
         proxy.send(new ControllerCommand.DeleteTopic("a", 0, 1_000, replyTo));
@@ -27,7 +41,7 @@ class ControllerProxyTest {
         nowMillis.set(1_000);
         assertThat(proxy.needsController()).isTrue();
 
-        proxy.setController(Optional.of(controller.getRef()));
+        proxy.setController(Optional.of(controller.getRef()), true);
         assertThat(controller.getAllReceived()).containsExactly(patient);
         assertThat(proxy.needsController()).isFalse();
     }

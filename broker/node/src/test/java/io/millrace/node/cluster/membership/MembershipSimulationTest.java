@@ -128,6 +128,23 @@ class MembershipSimulationTest {
     }
 
     @Test
+    void starvedBrokerIsNotDetachedAtTheFirstStart() {
+        for (int seed = 0; seed < 100; seed++) {
+            Random random = new Random(seed);
+            SimulatedMembership world = new SimulatedMembership(3, random);
+            world.registered = false;
+            world.requestIsWaiting = true;
+            world.run(100L * random.nextInt(15));
+            world.silent.add(1 + seed % 3);
+            world.run(6_000);
+            world.silent.clear();
+            world.run(10_000);
+
+            assertThat(world.isOneAkkaCluster()).as("seed %s: %s", seed, world).isTrue();
+        }
+    }
+
+    @Test
     void silentControllerIsDownedOnceARequestWaits() {
         int first = controller();
         cluster.silent.add(first);

@@ -103,6 +103,8 @@ final class SimulatedMembership {
     MemberDecisions decisions = MemberDecisions.NONE;
     boolean requestIsWaiting;
     boolean redundant = true;
+    /** Whether the controller has registered the brokers. */
+    boolean registered = true;
 
     /** Plants a bug. */
     UnaryOperator<MembershipRules.Plan> mutation = plan -> plan;
@@ -202,7 +204,8 @@ final class SimulatedMembership {
         List<Incarnation> others = node.members(Status.JOINING, Status.UP, Status.DOWN).stream()
                 .filter(member -> !member.equals(node.id))
                 .toList();
-        var metadata = new MembershipRules.Metadata(known, nodes.keySet(), nodes.keySet(), () -> redundant);
+        var metadata = new MembershipRules.Metadata(
+                known, nodes.keySet(), registered ? nodes.keySet() : Set.of(), () -> redundant);
         MembershipRules.Plan plan = mutation.apply(node.rules.step(
                 node.runningMillis,
                 new MembershipRules.Observation(metadata, List.copyOf(node.live.values()), others, node.quarantined)));
@@ -227,7 +230,8 @@ final class SimulatedMembership {
                 up && node.rules.generation() > 0 && node.isOldest(),
                 requestIsWaiting,
                 node.live.values().stream().allMatch(LiveBroker::direct),
-                false);
+                false,
+                true);
     }
 
     private void join(Node node, Node sponsor) {

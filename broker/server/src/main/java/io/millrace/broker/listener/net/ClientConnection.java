@@ -206,7 +206,12 @@ public final class ClientConnection {
             closing = true;
             recordClose(cause, detail);
             // The first close lets the protocol notify the client. The second one bypasses a handler that delays it.
-            var unused = channel.close();
+            // Kafka's Java client takes a TLS alert during the handshake for a failed authentication, and gives up.
+            if (tlsSession != null
+                    || channel.pipeline().get(SslHandler.class) == null
+                    || cause == CloseCause.TLS_ERROR) {
+                var unused = channel.close();
+            }
             ChannelHandlerContext first = channel.pipeline().firstContext();
             if (first != null) {
                 var unusedToo = first.close();

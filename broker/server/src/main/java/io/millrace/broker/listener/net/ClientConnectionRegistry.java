@@ -89,6 +89,7 @@ public final class ClientConnectionRegistry {
     private final Group port;
     private final Map<InetAddress, Group> byAddress = new HashMap<>();
 
+    private volatile Optional<String> withdrawal = Optional.empty();
     private volatile @Nullable ConnectionQuota quota;
     private volatile Function<Principal, Owner> owners = principal -> Owner.NONE;
 
@@ -119,6 +120,9 @@ public final class ClientConnectionRegistry {
         ClientConnection connection = new ClientConnection(channel, remoteAddress, listener, this);
         if (admit(connection)) {
             var unused = channel.closeFuture().addListener(closed -> remove(connection));
+            if (closeIfWithdrawn(connection)) {
+                return;
+            }
             connection.start();
             tls.ifPresent(present -> present.install(channel.pipeline(), connection));
             channel.pipeline().addLast(new ProtocolDetector(protocols, connection, protocol -> {
@@ -166,13 +170,29 @@ public final class ClientConnectionRegistry {
 
     /** Closes the connections whose certificate is revoked. */
     public void closeRevoked(Predicate<SSLSession> isRevoked) {
-        List<ClientConnection> all;
-        synchronized (this) {
-            all = List.copyOf(port.all);
-        }
-        all.stream()
+        all().stream()
                 .filter(connection -> connection.tlsSession().filter(isRevoked).isPresent())
                 .forEach(connection -> connection.close(CloseCause.TLS_ERROR, "its certificate is revoked"));
+    }
+
+    /**
+     * Closes all connections and refuses new ones, so that clients turn to other brokers.
+     *
+     * @param reason empty to accept connections again
+     */
+    public void setWithdrawn(Optional<String> reason) {
+        withdrawal = reason;
+        all().forEach(this::closeIfWithdrawn);
+    }
+
+    private boolean closeIfWithdrawn(ClientConnection connection) {
+        Optional<String> reason = withdrawal;
+        reason.ifPresent(text -> connection.close(CloseCause.WITHDRAWN, "this broker has withdrawn, because " + text));
+        return reason.isPresent();
+    }
+
+    private synchronized List<ClientConnection> all() {
+        return List.copyOf(port.all);
     }
 
     public void registerCapacities(CapacityRegistry registry) {

@@ -13,6 +13,8 @@ public enum CloseCause {
     QUOTA_LOWERED,
     /** A new connection replaced this one at a limit. */
     DISPLACED,
+    /** The broker has withdrawn from the cluster. */
+    WITHDRAWN,
     HANDSHAKE_TIMEOUT,
     /** Too many TLS handshakes were waiting for a thread. */
     HANDSHAKE_LIMIT,

@@ -16,6 +16,7 @@ import io.millrace.partition.replica.api.ProposalCounters;
 import io.millrace.partition.replica.api.WriteTimings;
 import io.millrace.partition.replica.produce.ProposalBatcher.AssignedRequest;
 import io.millrace.partition.replica.produce.ProposalBatcher.Proposal;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.RecentFsyncs;
 import io.millrace.raft.log.storage.Disk;
@@ -43,6 +44,8 @@ public final class WriteHandler {
 
     /** A live view of the replica. */
     public interface Replica {
+        ReplicaId id();
+
         /** Returns why the replica has stopped, or null while it is running. */
         @Nullable String problem();
 
@@ -132,7 +135,7 @@ public final class WriteHandler {
             produce.replyTo().tell(new PartitionReply.ReplicaFailed(produce.requestId(), problem));
         } else if (!replica.isServing()) {
             respondNotLeader(produce);
-        } else if (!disk.space().leadersAcceptRecords() && !isMarker(produce)) {
+        } else if (!ReserveWrites.fit(replica.id().topic(), produce.batches(), disk.space())) {
             produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
             raft.tell(RaftCommand.YieldLeadership.INSTANCE);
         } else if (inSync < replica.minInSync() && !isMarker(produce)) {
@@ -148,7 +151,7 @@ public final class WriteHandler {
         reportQueuedBytes();
     }
 
-    /** Markers are exempt from the disk reserve and the in-sync minimum, because they unblock readers and retention. */
+    /** Markers are exempt from the in-sync minimum, because they unblock readers and retention. */
     private static boolean isMarker(Produce produce) {
         return ProducerBatches.first(produce.batches()).isControl();
     }

@@ -1,0 +1,193 @@
+package io.millrace.node.cluster.progress;
+
+import io.millrace.common.net.RunningClock;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.storage.DataDirectory;
+import io.millrace.raft.log.storage.DiskOperations;
+import io.millrace.raft.log.storage.OutOfSpace;
+import io.millrace.raft.transport.PeerConnections;
+import io.millrace.raft.transport.Vitals;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The monitor of this broker's own progress. It measures the disk, the default dispatcher and the metadata, lets
+ * {@link WithdrawalRules} decide, and announces the result to the other brokers. It has its own threads, and the one
+ * that decides never waits for the disk. Thread-safe.
+ */
+public final class ProgressMonitor implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ProgressMonitor.class);
+    private static final Duration STEP_INTERVAL = Duration.ofMillis(200);
+
+    /** An idle disk gets this many small fsyncs within the timeout. */
+    private static final int PROBES_PER_TIMEOUT = 5;
+
+    /** A task waits for seconds while thousands of replicas start, so the dispatcher gets this many timeouts. */
+    private static final int DISPATCHER_TIMEOUTS = 3;
+
+    /** The parts of the broker that the monitor observes. */
+    public record Sources(
+            DataDirectory directory, DiskOperations operations, PeerConnections peers, MetadataView metadata) {}
+
+    private final Sources sources;
+    private final Duration timeout;
+    private final Consumer<Optional<String>> onServingChanged;
+    private final WithdrawalRules rules;
+    private final RunningClock clock = new RunningClock(System::nanoTime, STEP_INTERVAL.multipliedBy(2));
+    private final AtomicBoolean taskPending = new AtomicBoolean();
+
+    private final ScheduledExecutorService threads = Executors.newScheduledThreadPool(2, task -> {
+        Thread thread = new Thread(task, "progress-monitor");
+        thread.setDaemon(true);
+        return thread;
+    });
+
+    private volatile @Nullable Executor dispatcher;
+    private volatile @Nullable String diskError;
+    private volatile Vitals own = Vitals.UNKNOWN;
+
+    // Confined to step().
+    private long diskWorkedMillis;
+    private long taskSubmittedMillis;
+    private String stall = "";
+
+    /**
+     * Starts the monitor.
+     *
+     * @param timeout the setting {@code cluster.stall-timeout}
+     * @param onServingChanged receives the reason when the broker must stop serving clients, and empty when it may
+     *     resume; must not block
+     */
+    public ProgressMonitor(Sources sources, Duration timeout, Consumer<Optional<String>> onServingChanged) {
+        this.sources = sources;
+        this.timeout = timeout;
+        this.onServingChanged = onServingChanged;
+        this.rules = new WithdrawalRules(timeout.toMillis());
+        long probeMillis = timeout.toMillis() / PROBES_PER_TIMEOUT;
+        var unused = threads.scheduleWithFixedDelay(this::probeDisk, probeMillis, probeMillis, TimeUnit.MILLISECONDS);
+        var unusedToo = threads.scheduleWithFixedDelay(this::step, 0, STEP_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    /** Also watches the dispatcher and the metadata from now on. Both are slow while a broker starts. */
+    public void onReady(Executor defaultDispatcher) {
+        dispatcher = defaultDispatcher;
+    }
+
+    /** Returns the brokers that report a problem with their progress, including this one, by id. */
+    public Map<Integer, Vitals> problems() {
+        Map<Integer, Vitals> all = new TreeMap<>(sources.peers.vitals());
+        all.put(sources.peers.self().brokerId(), own);
+        all.values().removeIf(vitals -> vitals.problem().isEmpty());
+        return all;
+    }
+
+    private void probeDisk() {
+        try {
+            sources.operations.run(sources.directory::probe);
+            diskError = null;
+        } catch (IOException e) {
+            diskError = OutOfSpace.isCauseOf(e) ? null : String.valueOf(e.getMessage());
+        }
+    }
+
+    private void step() {
+        try {
+            boolean served = rules.mayServe();
+            long nowMillis = clock.millis();
+            ClusterMetadata metadata = sources.metadata.current();
+            rules.step(
+                    nowMillis,
+                    new WithdrawalRules.Observation(
+                            delayMillis(nowMillis),
+                            dispatcher == null ? Long.MAX_VALUE : metadata.appliedIndex(),
+                            healthyPeers(),
+                            metadata.quorum().voters(),
+                            metadata.brokers().keySet()));
+            announce(new Vitals(rules.status(), metadata.appliedIndex(), problem()));
+            if (served != rules.mayServe()) {
+                onServingChanged.accept(served ? Optional.of(own.problem()) : Optional.empty());
+            }
+        } catch (RuntimeException e) { // An exception would cancel the periodic task.
+            LOG.error("Cannot check this broker's progress", e);
+        }
+    }
+
+    /** Returns how long the broker has made no progress, and records the cause of a stall. */
+    private long delayMillis(long nowMillis) {
+        String error = diskError;
+        diskWorkedMillis = error == null ? nowMillis : diskWorkedMillis;
+        long diskMillis = Math.max(nowMillis - diskWorkedMillis, sources.operations.oldestAgeMillis(nowMillis));
+        Executor watched = dispatcher;
+        if (watched == null || !taskPending.getAndSet(true)) {
+            taskSubmittedMillis = nowMillis;
+            if (watched != null) {
+                watched.execute(() -> taskPending.set(false));
+            }
+        }
+        long dispatcherMillis = (nowMillis - taskSubmittedMillis) / DISPATCHER_TIMEOUTS;
+        if (diskMillis >= timeout.toMillis()) {
+            stall = "the disk of " + sources.directory.path().toAbsolutePath().normalize()
+                    + (error == null ? " does not respond" : " fails: " + error);
+        } else if (dispatcherMillis >= timeout.toMillis()) {
+            stall = "its actors do not run";
+        }
+        return Math.max(diskMillis, dispatcherMillis);
+    }
+
+    /** A broker behind a broken link reports no vitals. It has not withdrawn, or it would have no route. */
+    private Map<Integer, Long> healthyPeers() {
+        Map<Integer, Long> healthy = new HashMap<>();
+        sources.peers.routes().keySet().forEach(id -> healthy.put(id, 0L));
+        sources.peers.vitals().forEach((id, vitals) -> {
+            if (vitals.status() == Vitals.Status.HEALTHY) {
+                healthy.put(id, vitals.metadataIndex());
+            } else {
+                healthy.remove(id);
+            }
+        });
+        return healthy;
+    }
+
+    private String problem() {
+        return switch (rules.status()) {
+            case HEALTHY, SLOW -> "";
+            case STALLED, WITHDRAWN -> stall;
+            case STALE -> "its copy of the cluster metadata does not advance";
+        };
+    }
+
+    private void announce(Vitals next) {
+        Vitals before = own;
+        own = next;
+        sources.peers.announce(next);
+        if (next.status() == before.status()) {
+            return;
+        } else if (next.isWithdrawn()) {
+            LOG.error("This broker withdraws from the cluster, because {}. The others take over", next.problem());
+        } else if (next.status() == Vitals.Status.STALLED) {
+            LOG.error("This broker has stalled, because {}. The others cannot take over yet", next.problem());
+        } else if (!before.problem().isEmpty()) {
+            LOG.info("This broker makes progress again");
+        }
+    }
+
+    /** Does not interrupt the probe, because that would close the file that locks the data directory. */
+    @Override
+    public void close() {
+        threads.shutdown();
+    }
+}

@@ -1,0 +1,8 @@
+/**
+ * The detection of a broker that responds to its peers but makes no progress (decision 074). {@code ProgressMonitor}
+ * measures, and {@code WithdrawalRules} decides.
+ */
+@NullMarked
+package io.millrace.node.cluster.progress;
+
+import org.jspecify.annotations.NullMarked;
