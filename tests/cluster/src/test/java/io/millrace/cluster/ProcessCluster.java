@@ -71,6 +71,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final Optional<SecurityDirectory> security;
     private final Map<String, String> environment = new HashMap<>();
     private boolean optimizing;
+    private IntFunction<List<String>> wrappers = id -> List.of();
     private Path build = HOME;
     private IntFunction<String> clientHost = id -> "127.0.0.1";
     private final HttpClient httpClient;
@@ -254,7 +255,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     public void start(int id) throws IOException {
-        brokers.put(id, spawnBroker(configOf(id), outputOf(id)));
+        startThrough(id, wrappers.apply(id), "");
     }
 
     /**
@@ -313,6 +314,11 @@ public final class ProcessCluster implements AutoCloseable {
     /** Enables the C2 compiler in processes that start later. Without it, TLS encrypts only about 10 MB/s. */
     public void useOptimizingCompiler() {
         optimizing = true;
+    }
+
+    /** Makes {@link #start(int)} use a wrapper command for each broker. See {@link #startThrough}. */
+    public void useWrappers(IntFunction<List<String>> commands) {
+        wrappers = commands;
     }
 
     /** Sets environment variables for the processes that start later. */

@@ -39,8 +39,8 @@ import java.util.stream.IntStream;
 
 /** A chaos run on a cluster of three brokers under load. */
 final class Chaos implements AutoCloseable {
-    /** The exit code of {@code -XX:+ExitOnOutOfMemoryError}. */
-    private static final int EXIT_OUT_OF_MEMORY = 3;
+    /** An outage of this length must show in some broker's health. */
+    private static final double UNREPORTED_MILLIS_MAX = 15_000;
 
     private static final int BROKERS = 3;
 
@@ -82,6 +82,15 @@ final class Chaos implements AutoCloseable {
     private volatile Optional<TieredLoad> tiered = Optional.empty();
 
     private volatile Optional<ResourceUsage> resources = Optional.empty();
+    /** Present in a run with faults of disks and clocks. */
+    private volatile Optional<Machines> machines = Optional.empty();
+
+    private final OperatorLoad operator;
+    /** The brokers whose data disk hangs, fails or is full, with that fault. */
+    private final Map<Integer, Fault.Kind> diskFaults = new TreeMap<>();
+    /** The problems of the brokers themselves. */
+    private final List<String> brokerProblems = new ArrayList<>();
+
     private final ProxiedCluster proxied;
     private final NetworkProxy network;
     private final ProcessCluster cluster;
@@ -131,6 +140,7 @@ final class Chaos implements AutoCloseable {
             cluster.useOptimizingCompiler();
         }
         this.caFile = secure ? Optional.of(cluster.security().caFile()) : Optional.empty();
+        this.operator = new OperatorLoad(cluster, BROKERS);
         this.members = new GroupMembers(directory, cluster.addresses(), caFile, seed);
         this.kafkaClients = new KafkaClients(directory, cluster.addresses(), caFile);
     }
@@ -139,6 +149,11 @@ final class Chaos implements AutoCloseable {
     void useTieredStorage() throws IOException {
         log("starting SeaweedFS");
         tiered = Optional.of(new TieredLoad(directory, cluster, seed));
+    }
+
+    /** Gives each broker its own disks and clock. Call this before {@link #run} if the plan has such faults. */
+    void useMachines() throws IOException {
+        machines = Optional.of(new Machines(directory, cluster, BROKERS));
     }
 
     /** Multiplies the intervals of the clients' faults and bursts. Restarting JVMs takes most of a small machine. */
@@ -211,6 +226,8 @@ final class Chaos implements AutoCloseable {
                 startNanos = System.nanoTime(); // the fault plan starts now
             }
             resources.ifPresent(usage -> usage.start(millis));
+            operator.watchHealth();
+            machines.ifPresent(any -> operator.startRequests(caFile.isPresent()));
             for (Step step : steps()) {
                 superviseUntil(step.atMillis());
                 if (step.begins()) {
@@ -243,7 +260,8 @@ final class Chaos implements AutoCloseable {
             if (consumers > 0) {
                 members.awaitAll(load.sentByPartition());
             }
-            List<String> problems = new ArrayList<>();
+            List<String> problems = new ArrayList<>(brokerProblems);
+            operator.finish().forEach(problem -> problems.add("OPERATOR: " + problem));
             if (kafka) {
                 kafkaClients.finish().forEach(problem -> problems.add("KAFKA CLIENTS: " + problem));
             }
@@ -289,13 +307,7 @@ final class Chaos implements AutoCloseable {
         log(fault.toString());
         beginNanos.put(fault, System.nanoTime());
         switch (fault.kind()) {
-            case KILL -> {
-                int broker = fault.broker();
-                if (kills[broker]++ == 0 && cluster.process(broker).isPresent()) {
-                    cluster.kill(broker);
-                    started.remove(broker);
-                }
-            }
+            case KILL -> kill(fault.broker());
             case PAUSE -> {
                 int broker = fault.broker();
                 pauses[broker]++;
@@ -305,18 +317,23 @@ final class Chaos implements AutoCloseable {
             case PARTITION, ONE_WAY, LINK, LINK_ONE_WAY -> forLinks(fault, network::cut);
             case STORE_DOWN, STORE_HANGS, STORE_DENIES ->
                 tiered.orElseThrow().proxy().begin(fault.kind());
+            case DISK_HANGS, LOG_HANGS, DISK_FAILS, DISK_FULL, POWER_LOSS, CLOCK_STEP -> {
+                for (int broker : fault.brokers()) {
+                    machines.orElseThrow().begin(fault, broker);
+                    if (fault.kind() != Fault.Kind.LOG_HANGS && fault.kind() != Fault.Kind.CLOCK_STEP) {
+                        diskFaults.put(broker, fault.kind());
+                    }
+                }
+                for (int broker : fault.kind() == Fault.Kind.POWER_LOSS ? fault.brokers() : List.<Integer>of()) {
+                    kill(broker);
+                }
+            }
         }
     }
 
     private void end(Fault fault) throws IOException, InterruptedException {
         switch (fault.kind()) {
-            case KILL -> {
-                int broker = fault.broker();
-                if (--kills[broker] == 0) {
-                    cluster.start(broker);
-                    paused.remove(broker);
-                }
-            }
+            case KILL -> restart(fault.broker());
             case PAUSE -> {
                 int broker = fault.broker();
                 if (--pauses[broker] == 0) {
@@ -328,10 +345,36 @@ final class Chaos implements AutoCloseable {
                 forLinks(fault, (from, to) -> network.heal(from, to, fault.breaksConnections()));
             case STORE_DOWN, STORE_HANGS, STORE_DENIES ->
                 tiered.orElseThrow().proxy().heal();
+            case DISK_HANGS, LOG_HANGS, DISK_FAILS, DISK_FULL, POWER_LOSS, CLOCK_STEP -> {
+                for (int broker : fault.brokers()) {
+                    if (fault.kind() == Fault.Kind.DISK_FAILS) {
+                        kill(broker);
+                    }
+                    machines.orElseThrow().end(fault, broker);
+                    diskFaults.remove(broker);
+                    if (fault.kind() == Fault.Kind.DISK_FAILS || fault.kind() == Fault.Kind.POWER_LOSS) {
+                        restart(broker);
+                    }
+                }
+            }
         }
         completed.add(new CompletedFault(
                 fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
         log("over: " + fault);
+    }
+
+    private void kill(int broker) throws InterruptedException {
+        if (kills[broker]++ == 0 && cluster.process(broker).isPresent()) {
+            cluster.kill(broker);
+            started.remove(broker);
+        }
+    }
+
+    private void restart(int broker) throws IOException {
+        if (--kills[broker] == 0) {
+            cluster.start(broker);
+            paused.remove(broker);
+        }
     }
 
     private interface LinkChange {
@@ -365,6 +408,7 @@ final class Chaos implements AutoCloseable {
         }
         Set<Integer> running = new HashSet<>(started);
         running.removeAll(paused);
+        running.removeAll(diskFaults.keySet());
         availability.observe(System.nanoTime(), running, network::isCut);
     }
 
@@ -386,13 +430,18 @@ final class Chaos implements AutoCloseable {
         observe();
         for (int broker = 1; broker <= BROKERS; broker++) {
             Optional<Process> process = cluster.process(broker);
-            if (kills[broker] > 0 || process.isEmpty() || process.get().isAlive()) {
+            boolean mayStop = diskFaults.get(broker) == Fault.Kind.DISK_FAILS; // if it cannot write the metadata
+            if (kills[broker] > 0
+                    || mayStop
+                    || process.isEmpty()
+                    || process.get().isAlive()) {
                 exitedNanos[broker] = 0;
             } else if (exitedNanos[broker] == 0) {
                 exitedNanos[broker] = System.nanoTime();
                 int exit = process.get().exitValue();
                 exits.merge(exit, 1, Integer::sum);
                 log("broker " + broker + " exited unexpectedly with exit code " + exit);
+                brokerProblems.add("broker " + broker + " exited:\n" + ProcessCluster.tail(cluster.outputOf(broker)));
             } else if (System.nanoTime() - exitedNanos[broker] > RESTART_AFTER_NANOS) {
                 exitedNanos[broker] = 0;
                 cluster.start(broker);
@@ -499,10 +548,15 @@ final class Chaos implements AutoCloseable {
             System.out.println("VERDICT: BROKEN, in " + problems + " partitions" + (group ? "" : ", and in the group"));
         } else if (!clientProblems.isEmpty()) {
             System.out.println("VERDICT: BROKEN, " + clientProblems.size()
-                    + " problems with Kafka's clients, transactions, queues or tiered storage");
-            return false;
-        } else if (exits.containsKey(EXIT_OUT_OF_MEMORY)) {
-            System.out.println("VERDICT: BROKEN, a broker ran out of memory");
+                    + " problems with brokers, Kafka's clients, transactions, queues or tiered storage");
+            for (int broker = 1; broker <= BROKERS; broker++) { // CI keeps only what a run prints.
+                cluster.log(broker)
+                        .lines()
+                        .filter(line ->
+                                line.contains(" ERROR ") || line.matches("[a-z.]+\\.\\w+(Exception|Error)\\b.*"))
+                        .limit(10)
+                        .forEach(System.out::println);
+            }
             return false;
         } else {
             System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered"
@@ -549,12 +603,21 @@ final class Chaos implements AutoCloseable {
             }
         }
         for (int broker = 1; broker <= BROKERS; broker++) {
-            long restarts = cluster.log(broker)
+            List<String> restarts = cluster.log(broker)
                     .lines()
                     .filter(line -> line.contains("; restarting in "))
-                    .count();
-            System.out.printf("self-restarts of broker %d      %10d%n", broker, restarts);
+                    .toList();
+            System.out.printf("self-restarts of broker %d      %10d%n", broker, restarts.size());
+            // A broker that was downed during a fault transfers its leaderships and rejoins once all is well.
+            restarts.stream().filter(line -> !line.contains("can rejoin")).forEach(brokerProblems::add);
         }
+        outages.stream()
+                .map(Outage::gap)
+                .filter(gap ->
+                        gap.millis() > UNREPORTED_MILLIS_MAX && !operator.sawProblem(gap.fromNanos(), gap.untilNanos()))
+                .findFirst()
+                .ifPresent(gap -> brokerProblems.add(
+                        "health was OK during the outage from " + wallClock(gap.fromNanos(), gap.untilNanos())));
         return longest;
     }
 
@@ -567,11 +630,13 @@ final class Chaos implements AutoCloseable {
     @Override
     public void close() throws IOException {
         resources.ifPresent(ResourceUsage::close);
+        operator.close();
         members.close();
         kafkaClients.close();
         transfers.ifPresent(Transfers::close);
         queueLoad.ifPresent(QueueLoad::close);
         proxied.close();
+        machines.ifPresent(Machines::close);
         if (tiered.isPresent()) {
             tiered.get().close();
         }

@@ -1,5 +1,6 @@
 package io.millrace.cluster.chaos;
 
+import io.millrace.cluster.disk.LoopDisk;
 import io.millrace.testing.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,7 +21,7 @@ final class ChaosMain {
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
                              [--transactions] [--queues] [--tiered] [--resources] [--max-gap SECONDS] [--partitions N]
-                             [--spacing N]
+                             [--disks] [--spacing N]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -29,7 +30,9 @@ final class ChaosMain {
 
             The first form also reports the time unavailable while a majority was running and connected. A broker is
             running unless the run has killed or paused it. After a kill, it is running once its HTTP port is open.
-            A majority is connected if no link between its brokers is cut in either direction.
+            A majority is connected if no link between its brokers is cut in either direction. A broker whose
+            data disk has a fault is not running. The run fails if a broker exits or restarts by itself, except to rejoin
+            after it was downed, or if all brokers report OK during a gap of 15 s.
 
               --seed N       seed for the fault schedule, printed at the start (default: random)
               --secure       use TLS and a user with ACLs, and rotate all broker certificates under load
@@ -39,6 +42,9 @@ final class ChaosMain {
               --queues       also run a share group with key order, delayed messages and a route
               --tiered       tier all topics to SeaweedFS ('weed' must be on the PATH), read their history, and
                              make the store refuse connections, hang and reject the credentials
+              --disks        put each broker on loop devices (needs root), which hang, fail, fill up and lose power;
+                             with libfaketime, also step the clocks; also use idle partitions, old records and admin
+                             requests, and with --secure, deleted users
               --resources    never kill broker 1, and sample its heap, threads, descriptors and internal topics;
                              caches and segments are small, so that they fill early in the run
               --spacing N    multiply by N the time between faults of processes, and between bursts of transfers
@@ -65,6 +71,7 @@ final class ChaosMain {
     private boolean queues;
     private boolean tiered;
     private boolean resources;
+    private boolean disks;
 
     private ChaosMain() {}
 
@@ -91,6 +98,7 @@ final class ChaosMain {
                 case "--transactions" -> transactions = true;
                 case "--queues" -> queues = true;
                 case "--tiered" -> tiered = true;
+                case "--disks" -> disks = true;
                 case "--resources" -> resources = true;
                 case "--minutes" -> millis = number(option, remaining) * 60_000;
                 case "--seconds" -> millis = number(option, remaining) * 1_000;
@@ -119,9 +127,10 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
-        if ((secure || kafka || transactions || queues || tiered || gapMillisMax != Long.MAX_VALUE) && failovers > 0) {
+        if ((secure || kafka || transactions || queues || tiered || disks || gapMillisMax != Long.MAX_VALUE)
+                && failovers > 0) {
             throw new IllegalArgumentException(
-                    "--failovers excludes --secure, --kafka, --transactions, --queues, --tiered and --max-gap");
+                    "--failovers excludes --secure, --kafka, --transactions, --queues, --tiered, --disks and --max-gap");
         }
         Path directory = null;
         boolean passed = false;
@@ -158,10 +167,18 @@ final class ChaosMain {
                 + (consumers > 0 ? " --consumers " + consumers : "")
                 + (spacing > 1 ? " --spacing " + spacing : "") + (kafka ? " --kafka" : "") + (secure ? " --secure" : "")
                 + (transactions ? " --transactions" : "")
-                + (queues ? " --queues" : "") + (tiered ? " --tiered" : "") + (resources ? " --resources" : ""));
+                + (queues ? " --queues" : "") + (tiered ? " --tiered" : "") + (resources ? " --resources" : "")
+                + (disks ? " --disks" : ""));
         List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis, spacing));
         if (tiered) {
             plan.addAll(FaultPlan.storeOutages(seed, millis));
+        }
+        if (disks) {
+            LoopDisk.whyUnavailable(directory).ifPresent(reason -> {
+                throw new IllegalStateException(reason);
+            });
+            System.out.println("faults of disks and clocks: " + Machines.availableFaults());
+            plan = FaultPlan.withMachineFaults(plan, Machines.availableFaults(), seed, millis);
         }
         if (resources) {
             plan = FaultPlan.withoutKillsOf(Chaos.SAMPLED_BROKER, plan);
@@ -169,6 +186,9 @@ final class ChaosMain {
         try (Chaos run = new Chaos(directory, plan, partitions, consumers, seed, secure)) {
             closeOnExit(run);
             run.setSpacing(spacing);
+            if (disks) {
+                run.useMachines();
+            }
             if (tiered) {
                 run.useTieredStorage();
             }

@@ -6,7 +6,8 @@ import java.util.List;
  * A fault with a start time and a duration.
  *
  * @param beginMillis the time since the start of the run
- * @param brokers the affected broker, or the two ends of the link for LINK and LINK_ONE_WAY; empty for the store
+ * @param brokers the affected broker, or the two ends of the link for LINK and LINK_ONE_WAY, or all brokers for some
+ *     POWER_LOSS faults; empty for the store
  * @param breaksConnections whether healing resets the connections and drops data in flight, instead of delivering it
  *     late
  */
@@ -30,7 +31,19 @@ public record Fault(
         /** Requests to the object store and its responses are held back. */
         STORE_HANGS,
         /** The object store rejects the brokers' credentials. */
-        STORE_DENIES
+        STORE_DENIES,
+        /** Writes to the data disk block. */
+        DISK_HANGS,
+        /** Writes to the disk of the log file block. */
+        LOG_HANGS,
+        /** The data disk returns I/O errors. At the end, the broker is restarted on the repaired disk. */
+        DISK_FAILS,
+        /** Another file takes the data disk below half of its reserve. */
+        DISK_FULL,
+        /** The brokers die, and their disks lose all writes that were not fsynced. */
+        POWER_LOSS,
+        /** The wall clock steps, and steps back at the end. */
+        CLOCK_STEP
     }
 
     public int broker() {
@@ -40,11 +53,11 @@ public record Fault(
     /** Returns whether this fault blocks the traffic from one broker to a different one. */
     public boolean cuts(int from, int to) {
         return switch (kind) {
-            case KILL, PAUSE, STORE_DOWN, STORE_HANGS, STORE_DENIES -> false;
             case PARTITION -> from == broker() || to == broker();
             case ONE_WAY -> from == broker();
             case LINK -> brokers.containsAll(List.of(from, to));
             case LINK_ONE_WAY -> brokers.equals(List.of(from, to));
+            default -> false;
         };
     }
 
@@ -54,8 +67,8 @@ public record Fault(
 
     @Override
     public String toString() {
-        return kind + (brokers.isEmpty() ? "" : " broker " + broker())
-                + (brokers.size() > 1 ? " to " + brokers.get(1) : "") + " for " + durationMillis + " ms"
+        return kind + (brokers.isEmpty() ? "" : brokers.size() > 2 ? " of all brokers" : " broker " + broker())
+                + (brokers.size() == 2 ? " to " + brokers.get(1) : "") + " for " + durationMillis + " ms"
                 + (breaksConnections ? ", connections reset at the end" : "");
     }
 }

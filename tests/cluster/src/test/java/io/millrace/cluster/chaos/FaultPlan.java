@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 
 /**
  * Generates all faults of a run from one seed. Faults may overlap, so at times there is no quorum and nothing is
@@ -20,6 +21,8 @@ final class FaultPlan {
     /** The limit for a link cut and for the time between two. A stall until the cut ends must stand out. */
     private static final long LINK_MILLIS_MAX = 50_000;
 
+    private static final long DISK_MILLIS_MIN = 8_000;
+    private static final long DISK_MILLIS_MAX = 30_000;
     private static final long STORE_MILLIS_MIN = 6_000;
 
     private FaultPlan() {}
@@ -74,6 +77,35 @@ final class FaultPlan {
             at += duration + random.nextLong(STORE_MILLIS_MIN, limit);
         }
         return plan;
+    }
+
+    /**
+     * Adds faults of disks and clocks, one at a time. They replace the kills of the same broker, because a process can
+     * neither die nor start on a hung disk.
+     */
+    static List<Fault> withMachineFaults(List<Fault> others, Set<Fault.Kind> available, long seed, long millis) {
+        Random random = new Random(31 * seed);
+        List<Fault> plan = new ArrayList<>(others);
+        List<Fault.Kind> kinds = new ArrayList<>();
+        for (long at = FIRST_MILLIS; ; ) {
+            if (kinds.isEmpty()) {
+                kinds.addAll(available);
+                Collections.shuffle(kinds, random);
+            }
+            Fault.Kind kind = kinds.remove(0);
+            boolean all = kind == Fault.Kind.POWER_LOSS && random.nextBoolean();
+            long duration = all ? DURATION_MILLIS_MIN : random.nextLong(DISK_MILLIS_MIN, DISK_MILLIS_MAX);
+            Fault fault = new Fault(kind, at, duration, all ? List.of(1, 2, 3) : List.of(1 + random.nextInt(3)), false);
+            if (fault.endMillis() > millis) {
+                return plan;
+            }
+            plan.removeIf(other -> other.kind() == Fault.Kind.KILL
+                    && fault.brokers().contains(other.broker())
+                    && other.beginMillis() <= fault.endMillis()
+                    && other.endMillis() + DURATION_MILLIS_MAX >= fault.beginMillis());
+            plan.add(fault);
+            at = fault.endMillis() + random.nextLong(DURATION_MILLIS_MAX, DISK_MILLIS_MAX);
+        }
     }
 
     private static List<Fault> brokerFaults(Random random, int brokers, long millis, int spacing) {

@@ -75,10 +75,12 @@ public final class KafkaClients implements AutoCloseable {
         List<String> command = new ArrayList<>();
         command.addAll(List.of("--bootstrap-server", bootstrap, "--topic", TOPIC, "--command-config", "" + config));
         command.addAll(List.of(arguments));
-        processes.put(name, JavaProcess.of(System.getProperty("kafka.lib") + "/*", "org.apache.kafka.tools." + tool, command)
-                .redirectOutput(outputOf(name).toFile())
-                .redirectError(logOf(name).toFile())
-                .start());
+        processes.put(
+                name,
+                JavaProcess.of(System.getProperty("kafka.lib") + "/*", "org.apache.kafka.tools." + tool, command)
+                        .redirectOutput(outputOf(name).toFile())
+                        .redirectError(logOf(name).toFile())
+                        .start());
     }
 
     /** Stops the producer, waits for the consumers to read its records, prints a summary, and returns all problems. */
@@ -86,7 +88,8 @@ public final class KafkaClients implements AutoCloseable {
         List<String> problems = new ArrayList<>();
         processes.forEach((name, process) -> {
             if (!process.isAlive()) {
-                problems.add(name + " exited with code " + process.exitValue() + ":\n" + ProcessCluster.tail(logOf(name)));
+                problems.add(
+                        name + " exited with code " + process.exitValue() + ":\n" + ProcessCluster.tail(logOf(name)));
             }
         });
         if (!problems.isEmpty()) {

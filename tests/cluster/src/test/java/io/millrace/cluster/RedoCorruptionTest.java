@@ -1,0 +1,78 @@
+package io.millrace.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.cluster.workload.Load;
+import io.millrace.testing.Await;
+import java.io.File;
+import java.io.RandomAccessFile;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A broker whose redo log is corrupt after a crash. */
+@Tag("slow")
+@Tag("long-3")
+class RedoCorruptionTest {
+    @Test
+    void replicasCatchUpAndASoleCopyWaitsForTheOperator(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
+            cluster.startAll();
+            cluster.administer("topic", "create", "sole", "-p", "1", "-r", "1", "--timeout", "3m");
+            cluster.administer(
+                    "produce", "sole", "--file", cluster.write("kept").toString(), "--timeout", "3m");
+            int victim = cluster.awaitLeader("sole", 0);
+            try (Load load = new Load(cluster.addresses(), 24, 3)) {
+                load.retryThroughOutages();
+                load.start(300);
+                File redo = Await.until(
+                                "the stopped broker has a redo log",
+                                () -> {
+                                    cluster.resume(victim);
+                                    load.awaitAcknowledged(3);
+                                    cluster.pause(victim);
+                                    return redoFile(cluster.dataOf(victim));
+                                },
+                                Optional::isPresent)
+                        .orElseThrow();
+                cluster.kill(victim);
+                try (RandomAccessFile file = new RandomAccessFile(redo, "rw")) {
+                    file.seek(20);
+                    file.writeLong(-1);
+                }
+
+                cluster.startAll(List.of(victim));
+                Await.untilAsserted(() -> assertThat(cluster.get(victim, "/api/v1/health")
+                                .map(HttpResponse::body)
+                                .orElse(""))
+                        .contains("millrace log accept-loss")
+                        .doesNotContain("\"REBUILDING_REPLICA\"", "\"RECOVERING_REPLICA\""));
+                assertThat(cluster.log(victim)).contains("cannot vote until it has caught up");
+                load.stop();
+                load.assertAuditPasses();
+            }
+
+            cluster.kill(victim);
+            assertThat(cluster.run("log", "accept-loss", cluster.dataOf(victim).toString())
+                            .out())
+                    .contains("sole-0");
+            cluster.startAll(List.of(victim));
+            assertThat(cluster.administer("consume", "sole", "--until-end", "--timeout", "3m")
+                            .out())
+                    .isEqualTo("kept\n");
+        }
+    }
+
+    private static Optional<File> redoFile(Path data) {
+        return Arrays.stream(
+                        Objects.requireNonNull(data.resolve("redo").toFile().listFiles()))
+                .filter(file -> file.length() > 32 * 1_024)
+                .findFirst();
+    }
+}
