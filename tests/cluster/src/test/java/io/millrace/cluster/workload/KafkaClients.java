@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 
@@ -95,8 +96,9 @@ public final class KafkaClients implements AutoCloseable {
         if (!problems.isEmpty()) {
             return problems;
         }
-        processes.get(PRODUCER).destroy();
-        ProcessCluster.awaitExit(processes.get(PRODUCER));
+        Process producer = Objects.requireNonNull(processes.get(PRODUCER), "the clients were not started");
+        producer.destroy();
+        ProcessCluster.awaitExit(producer);
         List<JsonNode> produced = events(PRODUCER);
         List<JsonNode> acknowledged = KafkaAudit.named("producer_send_success", produced);
         List<JsonNode> failed = KafkaAudit.named("producer_send_error", produced);
