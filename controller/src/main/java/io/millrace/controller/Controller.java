@@ -24,6 +24,7 @@ import io.millrace.controller.leaders.LeaderTransferActor;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataInvariants;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
@@ -309,7 +310,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 autoChanges.checkIfDue(metadata, () -> liveBrokers(metadata));
                 return;
             }
-            ControllerResult result = decide(next.request(), metadata);
+            ControllerResult result = checkInvariants(decide(next.request(), metadata), metadata);
             if (result instanceof ControllerResult.Submit submit) {
                 requests.markInFlight(next, submit.plan());
                 proposer.propose(next.id(), submit.command());
@@ -319,6 +320,22 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 throw new IllegalStateException("Unhandled result: " + result);
             }
         }
+    }
+
+    /** Replaces a proposal that would break an invariant with an error. */
+    private ControllerResult checkInvariants(ControllerResult result, ClusterMetadata metadata) {
+        if (result instanceof ControllerResult.Submit submit) {
+            ClusterMetadata after = metadata.apply(metadata.appliedIndex() + 1, submit.command())
+                    .next();
+            Optional<String> broken = MetadataInvariants.brokenBy(metadata, after);
+            if (broken.isPresent()) {
+                String problem = "The change was not made, because it would break the invariant that " + broken.get()
+                        + ". Please report this as a bug";
+                getContext().getLog().error("{}", problem);
+                return new ControllerResult.Respond(new ControllerReply.Rejected(problem));
+            }
+        }
+        return result;
     }
 
     private ControllerResult decide(ControllerCommand.Request request, ClusterMetadata metadata) {

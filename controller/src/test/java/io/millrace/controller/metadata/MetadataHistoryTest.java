@@ -157,17 +157,7 @@ class MetadataHistoryTest {
                     assertThat(producerIds.add(id)).isTrue();
                 }
             }
-            if (before.clusterId().isPresent()) {
-                assertThat(applied.next().clusterId()).isEqualTo(before.clusterId());
-            }
-            assertThat(applied.next().brokers().keySet())
-                    .containsAll(applied.next().draining())
-                    .containsAll(assignedBrokers(applied.next()));
-            applied.next()
-                    .topics()
-                    .values()
-                    .forEach(topic ->
-                            checkReassignments(before.topic(topic.name()).orElse(topic), topic));
+            assertThat(MetadataInvariants.brokenBy(before, applied.next())).isEmpty();
         }
 
         // Make sure that the generated histories are meaningful.
@@ -187,33 +177,6 @@ class MetadataHistoryTest {
             replica = replica.apply(replica.appliedIndex() + 1, MetadataCodec.decode(entry))
                     .next();
             assertThat(replica).isEqualTo(states.get((int) replica.appliedIndex()));
-        }
-    }
-
-    private static List<Integer> assignedBrokers(ClusterMetadata metadata) {
-        List<Integer> assignedBrokers = new ArrayList<>();
-        for (TopicMetadata topic : metadata.topics().values()) {
-            for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                assignedBrokers.addAll(topic.replicas(partition));
-                assignedBrokers.addAll(topic.targetReplicas(partition));
-            }
-        }
-        return assignedBrokers;
-    }
-
-    /**
-     * Checks that no broker is listed twice, that replicas change only to the target, and that bootstrap replicas never
-     * change.
-     */
-    private static void checkReassignments(TopicMetadata before, TopicMetadata after) {
-        for (int partition = 0; partition < after.partitionCount(); partition++) {
-            assertThat(after.replicas(partition)).doesNotHaveDuplicates().isNotEmpty();
-            assertThat(after.targetReplicas(partition)).doesNotHaveDuplicates().isNotEmpty();
-            if (before.id() == after.id() && before.hasPartition(partition)) {
-                assertThat(after.bootstrapReplicas(partition)).isEqualTo(before.bootstrapReplicas(partition));
-                assertThat(after.replicas(partition))
-                        .isIn(before.replicas(partition), before.targetReplicas(partition));
-            }
         }
     }
 }

@@ -8,6 +8,7 @@ import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.raft.model.Invariant;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -15,9 +16,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -113,7 +116,23 @@ public final class Archiver {
                 .filter(unneeded -> unneeded.startsWith(directory))
                 .toList();
         boolean leavesOrphans = editor.needsSweep() || (discardsAll && base != null && base.sizeBytes() > 0);
+        checkInvariants(base, pointer, written, garbage);
         return new RemoteLog.Prepared(pointer, garbage, round.sweep() || leavesOrphans, editor.damage());
+    }
+
+    /** Fails the round before its commit, which would let replicas and the store delete records. */
+    private static void checkInvariants(
+            @Nullable ManifestPointer base, ManifestPointer next, RemoteManifest manifest, List<String> garbage) {
+        Invariant.check(
+                base == null || next.endOffset() >= base.endOffset(),
+                "the manifest %s ends before the committed one",
+                next.key());
+        Set<String> deleted = Set.copyOf(garbage);
+        Invariant.check(
+                !deleted.contains(next.key())
+                        && manifest.objects().stream().map(ObjectRef::key).noneMatch(deleted::contains),
+                "the manifest %s needs an object that its round would delete",
+                next.key());
     }
 
     private static RemoteManifest empty(RemotePartition partition) {

@@ -216,6 +216,18 @@ class ArchiverTest {
         assertThat(store.keys("")).hasSize(1);
     }
 
+    /** An older copy of the store, such as a backup, must not make the replicas forget records. */
+    @Test
+    void remoteLogNeverShrinks() throws IOException {
+        ManifestPointer early = upload(null, 0, 1);
+        byte[] backup = store.bytesOf(early.key());
+        ManifestPointer latest = upload(early, 0, 4);
+        store.objects.put(latest.key(), backup);
+
+        assertThatThrownBy(() -> archiver.prepare(PARTITION, Fixtures.round(latest, 0, 2), Fixtures.endlessLog(1)))
+                .hasMessageContaining("ends before the committed one");
+    }
+
     private ManifestPointer restoreAndAppend(RemotePartition partition, int records) throws IOException {
         Archiver other = new Archiver(store, new RemoteReader(store, 0), 2);
         ManifestPointer pointer = null;

@@ -15,6 +15,7 @@ import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.Invariant;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.TermStart;
@@ -527,6 +528,7 @@ public final class SegmentedLog implements Closeable {
             T checked = check.get();
             try {
                 change.run(checked);
+                checkInvariants();
             } catch (IOException | RuntimeException | Error e) {
                 failure = e;
                 writer.discardBuffer();
@@ -535,6 +537,25 @@ public final class SegmentedLog implements Closeable {
         } finally {
             modifying.set(false);
         }
+    }
+
+    /** Runs after every modification, so it must take constant time. */
+    private void checkInvariants() {
+        LogView current = view;
+        Segment active = writer.segment();
+        Invariant.check(
+                current.last().equals(active.last()) && current.nextOffset() == active.nextOffset(),
+                "readers of the log in %s do not see its last entry",
+                storage);
+        Invariant.check(
+                current.start().index() <= durableIndex
+                        && durableIndex <= current.last().index(),
+                "the durable index of the log in %s is outside the log",
+                storage);
+        Invariant.check(
+                durableIndex >= active.header().previous().index(),
+                "a sealed segment of the log in %s is not durable",
+                storage);
     }
 
     private void checkOpen() throws LogClosedException {
@@ -681,6 +702,7 @@ public final class SegmentedLog implements Closeable {
             truncation.removeFiles(storage);
             indexedEnd = 0;
         }
+        Invariant.check(redo == null || !redo.hasRecords(), "a replay of the redo log could undo a truncation");
         writer.truncateToEnd();
         writer.fsync();
         if (wasDurable) {
@@ -716,6 +738,12 @@ public final class SegmentedLog implements Closeable {
         if (dropped == before.segments().size()) {
             return;
         }
+        long baseOffset = before.segments().get(dropped).header().baseOffset();
+        Invariant.check(
+                snapshot.nextOffset() == baseOffset,
+                "the snapshot ends at offset %s, but the remaining log starts at %s",
+                snapshot.nextOffset(),
+                baseOffset);
         compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
         SnapshotFile.write(storage, snapshot);
         publish(List.copyOf(before.segments().subList(dropped, before.segments().size())));

@@ -227,6 +227,16 @@ class SegmentedLogTest {
     }
 
     @Test
+    void snapshotThatDoesNotFitTheLogDeletesNothing() throws IOException {
+        SegmentedLog log = open(storage);
+        log.append(entriesAfter(List.of(), 60, 1, 100));
+        Snapshot wrong = new Snapshot(log.prefixTruncationPoint(30), 1_000_000, BOOTSTRAP, Payload.EMPTY);
+
+        assertThatThrownBy(() -> log.truncatePrefix(wrong)).hasMessageContaining("the snapshot ends at offset 1000000");
+        assertThat(log.firstIndex()).isEqualTo(1);
+    }
+
+    @Test
     void resetRestartsLogAtSnapshotPosition() throws IOException {
         SegmentedLog log = open(storage);
         log.append(entriesAfter(List.of(), 60, 1, 100));

@@ -6,6 +6,7 @@ import io.millrace.raft.log.segment.SegmentWriter;
 import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.model.Invariant;
 import io.millrace.raft.model.Payload;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
@@ -181,6 +182,11 @@ public final class RedoLog implements AutoCloseable {
             }
         }
 
+        /** Returns whether a replay might write to this log. */
+        public boolean hasRecords() {
+            return logs.containsKey(log);
+        }
+
         /** Fsyncs a segment with this many unflushed bytes, and notes whether other logs are doing the same. */
         public void fsync(SegmentWriter writer, long bytes) throws IOException {
             if (bytes > APPEND_BYTES_MAX) {
@@ -265,6 +271,8 @@ public final class RedoLog implements AutoCloseable {
             throw new ClosedChannelException();
         }
         if (current == null) {
+            // File numbers start again, so older files would be replayed over newer records.
+            Invariant.check(lastFileNumber > 0 || !RedoReplay.isPending(directory), "the redo log was not replayed");
             String name = RedoFile.nameOf(++lastFileNumber, salts.getAsLong());
             current = new RedoFile(name, directory.create(name));
             names.add(name);

@@ -50,6 +50,17 @@ class RedoLogTest {
     }
 
     @Test
+    void acknowledgesNothingBeforeItIsReplayed() throws IOException {
+        append(open(storage, "a"));
+        redo = new RedoFixture(redo.storage, name -> storage, 1 << 20, new Random(2));
+
+        var append = open(new SimulatedStorage(), "b").appendShared(entries).orElseThrow();
+        redo.commit();
+
+        assertThatThrownBy(append.durable()::join).hasMessageContaining("the redo log was not replayed");
+    }
+
+    @Test
     void appendsOfManyLogsShareOneFsync() throws IOException {
         for (int i = 0; i < 100; i++) {
             SimulatedStorage directory = new SimulatedStorage();
