@@ -12,5 +12,5 @@
   </parent>
   <artifactId>millrace-test-support</artifactId>
   <name>Millrace test support</name>
-  <description>What the tests of all modules and the testkit share: waiting, ports and the settings of a local cluster.</description>
+  <description>What the tests of all modules and the testkit share: waiting, ports, disks and the settings of a local cluster.</description>
 </project>

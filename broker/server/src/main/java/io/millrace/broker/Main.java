@@ -10,6 +10,7 @@ import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.FreeSpaceWaiter;
 import io.millrace.node.storage.StartupException;
+import io.millrace.raft.log.storage.OutOfSpace;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.security.Security;
@@ -149,10 +150,10 @@ public final class Main implements Callable<Integer> {
                 long endNanos = System.nanoTime();
                 readyFor = Duration.ofNanos(endNanos - readyNanos.getNow(endNanos));
             } catch (StartupException e) {
-                if (!hasRun) {
+                if (!hasRun && !OutOfSpace.isCauseOf(e)) {
                     throw e;
                 }
-                // An earlier start succeeded, so this may be a temporary network or DNS outage.
+                // Someone may free space or inodes. After an earlier start, it may also be a network or DNS outage.
                 Duration delay = backoff.next(Duration.ZERO);
                 LOG.warn("{}; retrying in {} s", e.getMessage(), delay.toSeconds());
                 watchdog.sleepBeforeRestart(delay);
@@ -172,6 +173,7 @@ public final class Main implements Callable<Integer> {
             LOG.warn("{}; restarting in {} s", termination.reason(), delay.toSeconds());
             watchdog.sleepBeforeRestart(delay);
             if (termination.kind() == Broker.Termination.Kind.OUT_OF_SPACE) {
+                LOG.warn("Waiting for free space and inodes on the disk of {}", settings.dataDir());
                 FreeSpaceWaiter.await(settings.dataDir(), settings.diskReserve());
             }
         }

@@ -122,7 +122,7 @@ class BrokerLifecycleTest {
                             .getRecordsList())
                     .hasSize(1);
             create(broker, "another"); // metadata writes may use the reserve
-            assertThat(broker.http("/api/v1/disk").body()).contains("\"space\" : \"EXHAUSTED\"", "\"freeBytes\" : ");
+            assertThat(broker.http("/api/v1/disk").body()).contains("\"space\" : \"FULL\"", "\"freeBytes\" : ");
         }
     }
 

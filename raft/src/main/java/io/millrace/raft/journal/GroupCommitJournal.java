@@ -8,7 +8,6 @@ import akka.serialization.SerializationExtension;
 import com.typesafe.config.Config;
 import java.io.File;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,7 +31,9 @@ import scala.jdk.javaapi.FutureConverters;
 public final class GroupCommitJournal extends AsyncWriteJournal {
     private final Serialization serialization;
     private final Executor blocking;
-    private final LevelDb db;
+    /** Completed exceptionally if the database could not be opened. */
+    private final CompletableFuture<LevelDb> db = new CompletableFuture<>();
+
     private final GroupCommit commits;
 
     /**
@@ -45,7 +46,8 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     }
 
     /**
-     * Opens the journal.
+     * Opens the journal. If that fails, every request fails with the cause. Throwing would stop this actor, and the
+     * requests would get no reply.
      *
      * @param config the plugin's configuration section
      */
@@ -54,9 +56,10 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         this.serialization = SerializationExtension.get(context().system());
         this.blocking = context().system().dispatchers().lookup(config.getString("blocking-dispatcher"));
         try {
-            this.db = LevelDb.openOrRecreate(directory);
-        } catch (IOException e) {
-            throw new UncheckedIOException("cannot open the journal in " + directory, e);
+            db.complete(LevelDb.openOrRecreate(directory));
+        } catch (IOException | RuntimeException e) {
+            db.completeExceptionally(
+                    new IOException("cannot open the journal in " + directory + ": " + e.getMessage(), e));
         }
         Consumer<Runnable> observer = context()
                 .system()
@@ -65,12 +68,15 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
                 .get(JournalFsyncListener.class)
                 .<Consumer<Runnable>>map(listener -> listener::observe)
                 .orElse(Runnable::run);
-        this.commits = new GroupCommit(changes -> observer.accept(() -> db.write(changes)), blocking);
+        this.commits =
+                new GroupCommit(changes -> observer.accept(() -> db.join().write(changes)), blocking);
     }
 
     @Override
     public void postStop() throws Exception {
-        db.close();
+        if (!db.isCompletedExceptionally()) {
+            db.join().close();
+        }
         super.postStop();
     }
 
@@ -150,7 +156,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     }
 
     private long deletedUpTo(JournalKey key) {
-        byte[] value = db.get(key.deletedUpTo());
+        byte[] value = db.join().get(key.deletedUpTo());
         return value == null ? 0 : ByteBuffer.wrap(value).getLong();
     }
 
@@ -160,8 +166,10 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     }
 
     private void scan(JournalKey key, long from, Visitor visitor) {
-        db.scan(
-                key.at(from),
-                row -> key.matches(row.getKey()) && visitor.visit(key.sequenceNrOf(row.getKey()), row.getValue()));
+        db.join()
+                .scan(
+                        key.at(from),
+                        row -> key.matches(row.getKey())
+                                && visitor.visit(key.sequenceNrOf(row.getKey()), row.getValue()));
     }
 }

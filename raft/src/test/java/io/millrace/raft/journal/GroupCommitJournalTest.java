@@ -15,6 +15,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.raft.log.storage.OutOfSpace;
 import java.io.File;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -89,6 +90,23 @@ class GroupCommitJournalTest {
                     throw new AssertionError(message);
                 }
             }
+        }
+    }
+
+    @Test
+    void journalThatCannotBeOpenedRepliesWithTheCause(@TempDir File directory) throws IOException {
+        ActorSystem system =
+                system(Files.createFile(directory.toPath().resolve("a file")).toFile());
+        try {
+            JournalClient client = new JournalClient(system, GROUP_COMMIT_PLUGIN);
+            var replay = new JournalProtocol.ReplayMessages(1, 9, 9, "raft|a", client.probe.getRef());
+            client.journal.tell(replay, client.probe.getRef());
+
+            var reply =
+                    client.probe.expectMsgClass(Duration.ofSeconds(30), JournalProtocol.ReplayMessagesFailure.class);
+            assertThat(reply.cause()).hasMessageContainingAll("cannot open the journal", "Not a directory");
+        } finally {
+            TestKit.shutdownActorSystem(system);
         }
     }
 

@@ -24,8 +24,8 @@ public enum Problem {
                     + " If the majority is permanently lost, use millrace recover (see docs/guides/recovery.md)."),
     CONTROLLER_FAILOVER(
             Severity.WARNING,
-            "No action is needed. Another broker takes over within about 5 seconds if a request is waiting, and"
-                    + " otherwise within 15 seconds. Topics cannot be changed until then."),
+            "Another broker takes over within 15 seconds, if a majority of the metadata voters works. Topics"
+                    + " cannot be changed until then. If it takes longer, solve the other problems first."),
     DISK_FULL(
             Severity.CRITICAL,
             "Free space on the disk of millrace.data-dir: delete topics, reduce their retention"
@@ -39,8 +39,8 @@ public enum Problem {
                     + " partitions wait. They resume when the disk does."),
     FAILED_REPLICA(
             Severity.CRITICAL,
-            "Check the disk and the broker's log, then restart the broker to reopen the replica's log."
-                    + " The partition continues on its other replicas."),
+            "Check the broker's log and its disk, including the free inodes. After a lack of space, the replica"
+                    + " reopens by itself; otherwise restart the broker. The partition continues on its other replicas."),
     DAMAGED_REPLICA(
             Severity.WARNING,
             "With three or more replicas, it is rebuilt automatically once all the others are running."
@@ -84,7 +84,8 @@ public enum Problem {
                     + " until then (see docs/guides/troubleshooting.md)."),
     BROKER_DOWN(
             Severity.WARNING,
-            "Restart the broker with its data directory. If that is lost, start it with an empty one;"
+            "If its process is running, read its log: it may be waiting for free disk space. Otherwise restart"
+                    + " the broker with its data directory. If that is lost, start it with an empty one;"
                     + " partitions with three or more replicas are then restored from the other replicas. If any"
                     + " have fewer, first read docs/guides/recovery.md."),
     BROKER_WITHDRAWN(

@@ -25,7 +25,9 @@ import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.transport.Vitals;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -154,17 +156,14 @@ public final class BrokerMetrics implements AutoCloseable {
                         "1 for each broker that makes no progress, with the cause. Every broker reports the others,"
                                 + " because the stalled one may not respond.")
                 .register(registry);
-        refreshStalls = () -> stalls.register(
-                problems.get().entrySet().stream()
-                        .map(broker -> MultiGauge.Row.of(
-                                Tags.of(
-                                        "stalled_broker",
-                                        "" + broker.getKey(),
-                                        "cause",
-                                        broker.getValue().problem()),
-                                1))
-                        .toList(),
-                true);
+        refreshStalls = () -> {
+            List<MultiGauge.Row<?>> rows = new ArrayList<>();
+            rows.add(MultiGauge.Row.of(Tags.of("stalled_broker", "", "cause", ""), 0)); // The metric always exists.
+            problems.get()
+                    .forEach((id, vitals) -> rows.add(
+                            MultiGauge.Row.of(Tags.of("stalled_broker", "" + id, "cause", vitals.problem()), 1)));
+            stalls.register(rows, true);
+        };
         this.droppedLines = droppedLines;
     }
 

@@ -65,7 +65,7 @@ class LostBrokersTest {
                 logPhase("drain, with the controller killed");
                 verifyDrainedBrokerCanBeDecommissioned(cluster, admin);
                 load.awaitAcknowledged(20);
-                admin.createTopic("alone", 1, VOTERS);
+                createTopic(admin, "alone", VOTERS);
                 ProcessCluster.Result written = produceAlone(cluster, "acknowledged\n", "120s");
                 assertThat(written.exitCode()).as(written.err()).isZero();
                 cluster.start(DRAINED);
@@ -91,7 +91,7 @@ class LostBrokersTest {
                 for (int broker : List.of(lost, first, DRAINED)) {
                     cluster.awaitReady(broker);
                 }
-                admin.createTopic("afterwards", 1, 3);
+                createTopic(admin, "afterwards", 3);
                 cluster.awaitLeader("alone", 0);
                 ProcessCluster.Result read = cluster.run("consume", "alone", "--from-beginning", "--until-end");
                 assertThat(read.exitCode()).as(read.err()).isZero();
@@ -151,6 +151,14 @@ class LostBrokersTest {
         assertThat(cluster.stop(DRAINED)).isZero();
         assertThat(cluster.run("broker", "decommission", "" + DRAINED).out()).contains("broker 4 is decommissioned");
         assertThat(admin.listBrokers()).extracting(BrokerListing::id).containsExactly(1, 2, 3);
+    }
+
+    /** A request that was sent to a broker that has just stopped has an unknown outcome. */
+    private static void createTopic(Admin admin, String name, int replicas) {
+        Await.untilReturned(() ->
+                admin.listTopics(false).stream().anyMatch(topic -> topic.name().equals(name))
+                        ? admin.describeTopic(name)
+                        : admin.createTopic(name, 1, replicas));
     }
 
     private static String decisions(ProcessCluster cluster, int controller) {

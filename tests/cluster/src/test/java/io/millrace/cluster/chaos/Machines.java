@@ -1,7 +1,7 @@
 package io.millrace.cluster.chaos;
 
 import io.millrace.cluster.ProcessCluster;
-import io.millrace.cluster.disk.LoopDisk;
+import io.millrace.testing.LoopDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,6 +7,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
+import io.millrace.testing.LoopDisk;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -178,6 +179,25 @@ class DiskFaultTest {
                 disks.get(broker).unfill();
             }
             run(cluster, "produce", "orders", "--file", FILE.toString());
+        }
+    }
+
+    /** The free bytes give no hint, and the journal cannot even be opened. */
+    @Test
+    void brokerStartsOnceItsDiskHasInodes() throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> "")) {
+            cluster.startAll();
+            run(cluster, "topic", "create", "file", "-p", "1", "-r", "1");
+            run(cluster, "produce", "file", "--file", FILE.toString());
+            cluster.stop(1);
+
+            disks.get(1).useAllInodes();
+            cluster.start(1);
+            Await.until("the broker names the cause", () -> cluster.log(1).contains("No space left on device"));
+            disks.get(1).unfill();
+
+            cluster.awaitReady(1);
+            assertThat(run(cluster, "consume", "file", "--until-end")).isEqualTo(Files.readString(FILE));
         }
     }
 

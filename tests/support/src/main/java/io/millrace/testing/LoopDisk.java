@@ -1,9 +1,10 @@
-package io.millrace.cluster.disk;
+package io.millrace.testing;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,7 +29,7 @@ public final class LoopDisk implements AutoCloseable {
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
             file.setLength(sizeBytes);
         }
-        run("mkfs.ext4", "-q", "-m", "0", "-b", "4096", image.toString());
+        run("mkfs.ext4", "-q", "-m", "0", "-b", "4096", "-N", "16384", image.toString());
         mount();
         Runtime.getRuntime().addShutdownHook(releaseOnExit);
     }
@@ -80,7 +81,20 @@ public final class LoopDisk implements AutoCloseable {
         run("fallocate", "--length", "" + Math.max(1, freeBytes() - freeBytes), filler.toString());
     }
 
-    /** Deletes the files of {@link #fillUntil}. */
+    /** Creates empty files until no more can be created. */
+    public void useAllInodes() throws IOException {
+        try {
+            while (true) {
+                Files.createTempFile(mountPoint, "filler", "");
+            }
+        } catch (FileSystemException e) {
+            if (!String.valueOf(e.getReason()).contains("No space left")) {
+                throw e;
+            }
+        }
+    }
+
+    /** Deletes the files of {@link #fillUntil} and {@link #useAllInodes}. */
     public void unfill() throws IOException {
         try (var fillers = Files.newDirectoryStream(mountPoint, "filler*")) {
             for (Path filler : fillers) {
