@@ -7,6 +7,7 @@ import io.millrace.benchmarks.servers.BenchUser;
 import io.millrace.benchmarks.servers.KafkaCluster;
 import io.millrace.benchmarks.servers.ProcessGroup;
 import io.millrace.client.MillraceClient;
+import io.millrace.testing.LoopDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 final class FailoverCluster implements AutoCloseable {
     static final int BASE_PORT = 9_892;
     private static final int STOP_SECONDS = 60;
+    private static final long DISK_BYTES = 8L << 30;
 
     private final String launcher;
     private final BrokerNetwork network;
@@ -29,9 +31,15 @@ final class FailoverCluster implements AutoCloseable {
     private final ProcessGroup group = new ProcessGroup();
     private final Map<Integer, ProcessBuilder> commands = new HashMap<>();
     private final Map<Integer, Process> processes = new ConcurrentHashMap<>();
+    private final Map<Integer, LoopDisk> disks = new HashMap<>();
 
-    /** Configures Kafka, or Millrace if {@code kafka} is null. The logs are written beside the data directory. */
-    FailoverCluster(Path home, @Nullable KafkaCluster kafka, BrokerNetwork network, Path data, boolean secure)
+    /**
+     * Configures Kafka, or Millrace if {@code kafka} is null. The logs are written beside the data directory.
+     *
+     * @param onDisks whether each broker gets a loop device, which needs root
+     */
+    FailoverCluster(
+            Path home, @Nullable KafkaCluster kafka, BrokerNetwork network, Path data, boolean secure, boolean onDisks)
             throws IOException {
         this.launcher = home.resolve("bin/millrace").toString();
         this.network = network;
@@ -44,6 +52,11 @@ final class FailoverCluster implements AutoCloseable {
             ProcessGroup.run(init, data.resolveSibling("security.log"));
         }
         for (int id : network.ids()) {
+            if (onDisks) {
+                LoopDisk disk = new LoopDisk(data.resolve((kafka == null ? "broker-" : "data-") + id), DISK_BYTES);
+                disks.put(id, disk);
+                Files.delete(disk.path().resolve("lost+found")); // Kafka does not start beside it.
+            }
             ProcessBuilder command = kafka == null ? configureMillrace(id) : kafka.format(id, hosts);
             command.command().addAll(0, network.commandPrefix(id));
             commands.put(id, command);
@@ -130,10 +143,21 @@ final class FailoverCluster implements AutoCloseable {
         }
     }
 
+    void hangDisk(int id) throws IOException {
+        requireNonNull(disks.get(id)).hang();
+    }
+
+    void resumeDisks() throws IOException {
+        for (LoopDisk disk : disks.values()) {
+            disk.resume();
+        }
+    }
+
     /** Kills the brokers and deletes their data. */
     @Override
     public void close() {
         processes.keySet().forEach(this::kill);
+        disks.values().forEach(LoopDisk::close);
         if (Files.exists(data)) {
             BenchMain.delete(data);
         }

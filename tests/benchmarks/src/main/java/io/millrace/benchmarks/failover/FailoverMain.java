@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalTime;
 import java.time.ZoneId;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -52,7 +53,11 @@ import picocli.CommandLine.Option;
                   restart            SIGSTOP, and 15 s later another broker is killed and
                                      restarted; reported beyond a normal start
                   cut, one-way-cut   packets between the victim and one broker are dropped
-                  controller         SIGSTOP of the controller, while topics are created""")
+                  controller         SIGSTOP of the controller, while topics are created
+
+                Only if named, and as root, because the brokers then use loop devices:
+                  hung-disk          the victim's data disk hangs, while topics are created
+                  idle-hung-disk     the same, after 12 s without writes""")
 @SuppressWarnings("NullAway.Init") // Set by picocli.
 final class FailoverMain implements Callable<Integer> {
     private static final SystemUnderTest[] SYSTEMS = {MILLRACE, MILLRACE_KAFKA, KAFKA};
@@ -68,7 +73,13 @@ final class FailoverMain implements Callable<Integer> {
         RESTART,
         CUT,
         ONE_WAY_CUT,
-        CONTROLLER;
+        CONTROLLER,
+        HUNG_DISK,
+        IDLE_HUNG_DISK;
+
+        boolean needsDisks() {
+            return this == HUNG_DISK || this == IDLE_HUNG_DISK;
+        }
 
         boolean isCut() {
             return this == CUT || this == ONE_WAY_CUT;
@@ -81,7 +92,7 @@ final class FailoverMain implements Callable<Integer> {
     }
 
     @Option(names = "--faults", split = ",", paramLabel = "NAME", description = "The faults to inject.")
-    private List<Fault> faults = List.of(Fault.values());
+    private List<Fault> faults = List.copyOf(EnumSet.range(Fault.CRASH, Fault.CONTROLLER));
 
     @Option(names = "--systems", split = ",", paramLabel = "NAME", description = "millrace-kafka uses Kafka's client.")
     private List<SystemUnderTest> systems = List.of(SYSTEMS);
@@ -160,7 +171,12 @@ final class FailoverMain implements Callable<Integer> {
             Path data = out.toAbsolutePath().resolve((isKafka ? "kafka-" : "millrace-") + step + "/data");
             log("starting %d brokers for %s", brokers, clients);
             try (var cluster = new FailoverCluster(
-                    Path.of("."), isKafka ? kafka(data) : null, network, data, secure && !isKafka)) {
+                    Path.of("."),
+                    isKafka ? kafka(data) : null,
+                    network,
+                    data,
+                    secure && !isKafka,
+                    faults.stream().anyMatch(Fault::needsDisks))) {
                 var settings = cluster.kafkaSettings();
                 settings.putAll(Map.of("request.timeout.ms", 5_000, "default.api.timeout.ms", 10_000));
                 for (; step < total; step++) {
@@ -187,7 +203,8 @@ final class FailoverMain implements Callable<Integer> {
         List<Integer> rest =
                 network.ids().stream().filter(id -> id != 1 && id != controller).toList();
         int victim = run == 0 || fault == Fault.CONTROLLER ? controller : run == 1 ? 1 : rest.get(run % rest.size());
-        List<Integer> createOn = fault == Fault.CONTROLLER ? List.of(after(victim, 1)) : List.of();
+        List<Integer> createOn =
+                fault == Fault.CONTROLLER || fault.needsDisks() ? List.of(after(victim, 1)) : List.of();
         Map<SystemUnderTest, FailoverLoad> loads = new TreeMap<>();
         try {
             for (SystemUnderTest system : clients) {
@@ -202,7 +219,7 @@ final class FailoverMain implements Callable<Integer> {
             }
             double warm = now() + SETTLE_SECONDS;
             await("the clients", () -> loads.values().stream().allMatch(load -> load.worksSince(warm)));
-            if (fault == Fault.IDLE_CRASH) {
+            if (fault == Fault.IDLE_CRASH || fault == Fault.IDLE_HUNG_DISK) {
                 loads.values().forEach(FailoverLoad::pause);
                 Thread.sleep(12_000);
             }
@@ -218,6 +235,7 @@ final class FailoverMain implements Callable<Integer> {
             }
             loads.forEach((system, load) -> report(fault, system.toString(), run + 1, load, normalStart));
         } finally {
+            cluster.resumeDisks();
             network.repair();
             cluster.signal("CONT", victim);
             for (FailoverLoad load : loads.values()) {
@@ -232,6 +250,7 @@ final class FailoverMain implements Callable<Integer> {
         switch (fault) {
             case CRASH, IDLE_CRASH -> cluster.kill(victim);
             case FREEZE, CONTROLLER -> cluster.signal("STOP", victim);
+            case HUNG_DISK, IDLE_HUNG_DISK -> cluster.hangDisk(victim);
             case ONE_WAY_CUT -> network.drop(victim, after(victim, 1));
             case CUT, ISOLATE -> {
                 for (int distance = 1; distance < (fault == Fault.CUT ? 2 : brokers); distance++) {

@@ -143,7 +143,7 @@ public final class StartupMain implements Callable<Integer> {
             }
         }
         var network = new BrokerNetwork(brokers(), false, out.resolve("network.log"));
-        var cluster = new FailoverCluster(checkout, kafka, network, data, false);
+        var cluster = new FailoverCluster(checkout, kafka, network, data, false, false);
         Runtime.getRuntime().addShutdownHook(new Thread(cluster::close));
         return cluster;
     }
