@@ -103,7 +103,7 @@ final class FailoverMain implements Callable<Integer> {
     @Option(names = "--brokers", description = "Number of brokers, 3 to 9.")
     private int brokers = 3;
 
-    @Option(names = "--seconds", description = "Duration of a cut, and the time limit of other faults.")
+    @Option(names = "--seconds", description = "Duration of a cut or a hung disk, and the time limit of other faults.")
     private int seconds = 45;
 
     @Option(names = "--secure", description = "Use TLS and passwords with Millrace.")
@@ -230,6 +230,7 @@ final class FailoverMain implements Callable<Integer> {
             loads.values().forEach(load -> load.measureFrom(start));
             while (now() < start + normalStart + seconds
                     && (fault.isCut()
+                            || fault.needsDisks() // Followers can commit for the victim until it withdraws.
                             || !loads.values().stream().allMatch(load -> load.worksSince(start + SETTLE_SECONDS)))) {
                 Thread.sleep(100);
             }
