@@ -81,7 +81,6 @@ class TieringScaleTest {
     private ManifestPointer synthesize(RemotePartition partition) throws IOException {
         String directory = partition.directory();
         Generation generation = new Generation(1, 1);
-        String absent = ObjectKeys.range(directory, ObjectKeys.DATA, 0, 0, generation);
         var editor =
                 new ManifestEditor(new RemoteReader(store, 0), new RemoteManifest(partition.topic(), 0, 0, List.of()));
         for (long offset = 0; offset < OBJECTS; offset++) {
@@ -90,6 +89,7 @@ class TieringScaleTest {
                 writer.fill(Fixtures.endlessLog(1), offset + 1);
                 editor.append(writer.upload(store, directory, generation));
             } else {
+                String absent = ObjectKeys.range(directory, ObjectKeys.DATA, offset, offset + 1, generation);
                 editor.append(new ObjectRef(absent, 0, offset, offset + 1, offset, 16 << 20, 512, Integer.MAX_VALUE));
             }
             if (offset % Archiver.PAGE_REFS == 0) {
