@@ -130,7 +130,7 @@ class ControllerTest {
             claim.replyTo().tell(new ProposalOutcome.NoLeader(claim.requestId()));
             awaitHandled();
             TIME.expectNoMessageFor(delay.minusMillis(1), metadata);
-            TIME.timePasses(Duration.ofMillis(1));
+            advance(Duration.ofMillis(1));
         }
         nextProposal();
     }
@@ -138,9 +138,8 @@ class ControllerTest {
     @Test
     void claimWithoutAResponseIsRetried() {
         MetadataReplica.Propose lost = nextProposal();
-        awaitHandled();
-        TIME.timePasses(SETTINGS.claimTimeout());
-        TIME.timePasses(SECOND);
+        advance(SETTINGS.claimTimeout());
+        advance(SECOND);
         MetadataReplica.Propose again = nextProposal();
 
         // A late response to the first claim is ignored.
@@ -151,11 +150,12 @@ class ControllerTest {
 
     @Test
     void staleClaimIsRetriedForTheNextEpoch() {
+        MetadataReplica.Propose stale = nextProposal();
         commit(new MetadataCommand.ClaimController(0, 2, "c"));
         // the local view lacks that claim
         view.publish(new MetadataView.State(ClusterMetadata.EMPTY, false, Optional.empty()));
-        commit(nextProposal());
-        TIME.timePasses(SECOND);
+        commit(stale);
+        advance(SECOND);
 
         MetadataReplica.Propose again = nextProposal();
         assertThat(again.command()).isEqualTo(new MetadataCommand.ClaimController(1, 1, "c"));
@@ -208,8 +208,7 @@ class ControllerTest {
     @Test
     void requestThatTimesOutInTheQueueIsNotExecuted() {
         create("orders", 2_000);
-        awaitHandled();
-        TIME.timePasses(Duration.ofSeconds(2));
+        advance(Duration.ofSeconds(2));
 
         replies.expectMessageClass(ControllerReply.Unavailable.class);
         commit(nextClaim());
@@ -326,12 +325,10 @@ class ControllerTest {
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         proposal.replyTo().tell(new ProposalOutcome.NoLeader(proposal.requestId()));
-        awaitHandled();
-        TIME.timePasses(SECOND);
+        advance(SECOND);
         proposal = nextProposal();
         proposal.replyTo().tell(new ProposalOutcome.Overloaded(proposal.requestId(), 1));
-        awaitHandled();
-        TIME.timePasses(SECOND.multipliedBy(2));
+        advance(SECOND.multipliedBy(2));
         commit(nextProposal());
 
         replies.expectMessageClass(ControllerReply.TopicCreated.class);
@@ -343,8 +340,7 @@ class ControllerTest {
         create("orders", 500);
         MetadataReplica.Propose proposal = nextProposal();
         proposal.replyTo().tell(new ProposalOutcome.NoLeader(proposal.requestId()));
-        awaitHandled();
-        TIME.timePasses(SECOND);
+        advance(SECOND);
 
         replies.expectMessageClass(ControllerReply.Unavailable.class);
         metadata.expectNoMessage();
@@ -355,8 +351,7 @@ class ControllerTest {
         activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
-        awaitHandled();
-        TIME.timePasses(Duration.ofSeconds(10));
+        advance(Duration.ofSeconds(10));
         replies.expectMessage(new ControllerReply.OutcomeUnknown());
 
         // The command commits after all. The caller has already received its reply.
@@ -404,7 +399,7 @@ class ControllerTest {
         commitElsewhere(nextClaim());
         awaitHandled();
         publish();
-        TIME.timePasses(SECOND);
+        advance(SECOND);
         assertThat(describe().phase()).isEqualTo("FENCED");
         metadata.expectNoMessage();
     }
@@ -468,7 +463,7 @@ class ControllerTest {
         commit(new MetadataCommand.ClaimController(1, 2, "c"));
         assertThat(describe().phase()).isEqualTo("FENCED");
         TIME.expectNoMessageFor(SETTINGS.deposedPause().minusMillis(1), metadata);
-        TIME.timePasses(Duration.ofMillis(1));
+        advance(Duration.ofMillis(1));
 
         commit(nextProposal());
         assertThat(describe().phase()).isEqualTo("ACTIVE");
@@ -522,7 +517,7 @@ class ControllerTest {
     private void advanceSeconds(int seconds) {
         for (int i = 0; i < seconds; i++) {
             now = now.plus(SECOND);
-            TIME.timePasses(SECOND);
+            advance(SECOND);
             awaitHandled();
         }
     }
@@ -867,6 +862,11 @@ class ControllerTest {
 
     private void publish() {
         view.publish(new MetadataView.State(committed, true, Optional.empty()));
+    }
+
+    private void advance(Duration duration) {
+        awaitHandled();
+        TIME.timePasses(duration);
     }
 
     /** Waits until the controller has set its timers, so that the clock can be advanced. */
