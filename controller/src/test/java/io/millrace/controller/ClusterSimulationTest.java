@@ -44,10 +44,12 @@ class ClusterSimulationTest {
                         + "%d leadership transfers, %d voter changes, %d requests acknowledged, %.1f s%n",
                 SEEDS, events, virtualHours, commands, stale, leaderTransfers, voterChanges, acknowledged, seconds);
         assertThat(commands).isGreaterThan(20 * SEEDS);
-        assertThat(stale).isPositive();
         assertThat(voterChanges).isGreaterThan(2 * SEEDS);
-        assertThat(leaderTransfers).isGreaterThan(SEEDS / 10);
         assertThat(acknowledged).isGreaterThan(100 * SEEDS);
+        if (SEEDS == ALL_SEEDS) { // These are so rare that one part of a rotation may have none.
+            assertThat(stale).isPositive();
+            assertThat(leaderTransfers).isGreaterThan(SEEDS / 10);
+        }
     }
 
     @Test
