@@ -36,6 +36,8 @@
   <logger name="akka.io.TcpListener" level="OFF"/>
   <!-- Warns at every start that the journal is local. Each broker has its own journal by design. -->
   <logger name="akka.persistence" level="ERROR"/>
+  <!-- Akka warns that GossipFilter replaces one of its serializers. -->
+  <logger name="akka.serialization" level="ERROR"/>
   <!-- The S3 client logs credentials and records. LogLevels refuses to change these levels. -->
   <logger name="software.amazon" level="OFF"/>
   <logger name="org.apache.hc" level="OFF"/>

@@ -3,7 +3,6 @@ package io.millrace.broker;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.node.cluster.ClusterRemoval;
 import io.millrace.node.cluster.membership.RejoinPolicy;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ExposureCheck;
@@ -59,8 +58,6 @@ public final class Broker implements AutoCloseable {
             MISCONFIGURED,
             /** A fatal error occurred, such as a class that cannot be loaded. */
             FAILED,
-            /** The other brokers removed this broker from the cluster. */
-            REMOVED,
             /** The broker was detached from the Akka cluster, and has stopped gracefully in order to rejoin. */
             REJOINING,
             /** The disk was full, and the broker could not continue without writing. */
@@ -70,7 +67,7 @@ public final class Broker implements AutoCloseable {
              * Returns whether the broker can rejoin the cluster after a restart, provided that its disk has free space.
              */
             public boolean isRestartable() {
-                return this == REMOVED || this == REJOINING || this == OUT_OF_SPACE;
+                return this == REJOINING || this == OUT_OF_SPACE;
             }
         }
     }
@@ -180,11 +177,6 @@ public final class Broker implements AutoCloseable {
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.actorSystemTerminateReason())) {
             return new Termination(
                     Termination.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
-        }
-        if (ClusterRemoval.isShutdownReason(system)) {
-            return new Termination(
-                    Termination.Kind.REMOVED,
-                    "This broker was removed from the cluster because it lost contact with other brokers");
         }
         if (reason.isPresent() && reason.get() instanceof Rejoin) {
             return new Termination(

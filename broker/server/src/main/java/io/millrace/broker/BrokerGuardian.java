@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -18,7 +17,6 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.ClusterFormation;
-import io.millrace.node.cluster.ClusterRemoval;
 import io.millrace.node.cluster.controller.InitialUsers;
 import io.millrace.node.cluster.controller.Registrar;
 import io.millrace.node.cluster.controller.RegistrationTracker;
@@ -42,7 +40,6 @@ import io.millrace.requests.health.HealthService;
 import io.millrace.requests.health.Readiness;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -202,11 +199,9 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ActorSystem<Void> system = getContext().getSystem();
         String phase = CoordinatedShutdown.PhaseBeforeServiceUnbind();
         CoordinatedShutdown.get(system).addTask(phase, "transfer-leadership", () -> {
-            // Runs outside the actor. If the broker was removed from the cluster, the others have elected new leaders.
+            // Runs outside the actor.
             readiness.stopServing();
-            return ClusterRemoval.isShutdownReason(system)
-                    ? CompletableFuture.completedFuture(Done.done())
-                    : evacuator.evacuateForShutdown();
+            return evacuator.evacuateForShutdown();
         });
         return this;
     }

@@ -17,7 +17,6 @@ import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.WorkBacklog;
-import io.millrace.node.cluster.ClusterRemoval;
 import io.millrace.node.cluster.ReplicationNetwork;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
@@ -41,9 +40,6 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
         implements Closeable {
     /** How long requests in flight may continue after the client port is closed. */
     private static final Duration DRAIN = Duration.ofSeconds(3);
-
-    /** The drain time of a removed broker, which is just enough to notify clients. */
-    private static final Duration DRAIN_REMOVED = Duration.ofMillis(100);
 
     /**
      * Opens the replication port. The client port is opened by {@link #serveClients}.
@@ -91,8 +87,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
             return CompletableFuture.completedFuture(Done.getInstance());
         });
         shutdown.addTask(
-                CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-client-requests", () -> clients.shutDown(
-                                ClusterRemoval.isShutdownReason(system) ? DRAIN_REMOVED : DRAIN)
+                CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-client-requests", () -> clients.shutDown(DRAIN)
                         .thenApply(closed -> Done.getInstance()));
         return clients.bind(live.get().clientListener(), protocols);
     }

@@ -36,10 +36,14 @@ public final class AkkaMembers {
     /** Akka downs by address, so a repeated command could hit the broker's next run. */
     private final Set<Incarnation> downed = new HashSet<>();
 
+    /** The members that have downed this one. */
+    private final Set<UniqueAddress> downedBy;
+
     private boolean hasJoined;
 
     AkkaMembers(ActorSystem<?> system) {
         this.cluster = Cluster.get(system);
+        this.downedBy = GossipFilter.droppedSenders(system);
     }
 
     /** Returns the actor system's configuration with the role that names this run of the broker. */
@@ -71,6 +75,7 @@ public final class AkkaMembers {
             }
         }
         downed.retainAll(others.keySet());
+        downedBy.retainAll(known.keySet());
         return List.copyOf(others.keySet());
     }
 
@@ -86,7 +91,8 @@ public final class AkkaMembers {
 
     Set<Incarnation> quarantined() {
         return others.entrySet().stream()
-                .filter(other -> ownObservationOf(other.getValue()).equals(Reachability.Terminated$.MODULE$))
+                .filter(other -> downedBy.contains(other.getValue().uniqueAddress())
+                        || ownObservationOf(other.getValue()).equals(Reachability.Terminated$.MODULE$))
                 .map(Map.Entry::getKey)
                 .collect(Collectors.toSet());
     }
@@ -96,8 +102,8 @@ public final class AkkaMembers {
     }
 
     /**
-     * Applies a plan. A member that receives gossip in which it is Down stops its shards. Akka does not gossip to members
-     * that it cannot reach itself, so nothing is downed until it has recorded that for all of them.
+     * Applies a plan. A broker of release 2.0.0 that receives gossip in which it is Down restarts. Akka does not gossip to
+     * members that it cannot reach itself, so nothing is downed until it has recorded that for all of them.
      */
     void apply(MembershipRules.Plan plan) {
         others.forEach((id, member) -> PeerFailureDetector.report(

@@ -64,7 +64,7 @@ final class MembershipRules {
      *
      * @param live the live brokers in id order, including this one
      * @param members the other members in this broker's view of its Akka cluster
-     * @param quarantined the members with which Akka on this broker has permanently stopped communicating
+     * @param quarantined the members that Akka on this broker has quarantined, or that have downed this broker
      */
     record Observation(
             Metadata metadata, List<LiveBroker> live, List<Incarnation> members, Set<Incarnation> quarantined) {}
