@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -223,6 +224,36 @@ class CommittedReadsTest {
             end(group, A, true);
 
             assertThat(read(group, 1, 0, COMMITTED)).containsExactly("0:a=0");
+        }
+    }
+
+    @Test
+    @Tag("slow") // the proposals count as stalled after 5 s
+    void markerDoesNotWaitBehindRecordsThatFullFollowersDrop() {
+        try (ReplicaGroup group = group(1, 2, 3)) {
+            write(group, A, "a=0");
+            spaceOfFollowers = DiskSpace.EXHAUSTED;
+            for (int i = 0; i < 10; i++) {
+                Payload batch = Payload.wrap(builder("p=" + i).build().toByteArray());
+                group.replica(leader)
+                        .tell(new PartitionCommand.Produce(
+                                i, batch, 1, KIT.system().ignoreRef()));
+            }
+
+            Await.untilAsserted(
+                    () -> { // the coordinator retries too
+                        Bytes marker = new TransactionMarker(A, (short) 0, 1, true).toBatch(timestampMillis);
+                        Payload batch = Payload.wrap(marker.toByteArray());
+                        group.replica(leader)
+                                .tell(new PartitionCommand.Produce(
+                                        1,
+                                        batch,
+                                        1,
+                                        Payload.EMPTY,
+                                        0,
+                                        KIT.system().ignoreRef()));
+                        assertThat(read(group, leader, 0, COMMITTED)).startsWith("0:a=0");
+                    });
         }
     }
 

@@ -4,6 +4,7 @@ import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.raft.model.Payload;
 import java.util.Optional;
@@ -24,6 +25,16 @@ public final class ProducerBatches {
     /** Returns the first batch of a request. The API layer guarantees that all batches have the same producer. */
     static RecordBatch first(Payload request) {
         return RecordBatch.at(bytesOf(request), 0);
+    }
+
+    /** Returns whether one of the batches is a transaction marker. */
+    static boolean containsMarker(Payload batches) {
+        for (RecordBatch batch : RecordBatches.iterate(bytesOf(batches))) {
+            if (batch.isControl()) {
+                return true;
+            }
+        }
+        return false;
     }
 
     public static boolean isSequenced(RecordBatch batch) {

@@ -83,6 +83,8 @@ final class ProposalBatcher {
         }
     }
 
+    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     private final PartitionSettings settings;
     private final LongSupplier clockNanos;
     private final LongConsumer commitLatencyNanos;
@@ -147,7 +149,7 @@ final class ProposalBatcher {
      * @param term written into the batches as Kafka's partition leader epoch
      */
     Optional<Proposal> next(long nextOffset, long term, Sequencer sequencer) {
-        if (waiting.isEmpty() || inflight.size() >= settings.proposalsInflightMax()) {
+        if (waiting.isEmpty() || inflight.size() >= inflightMax()) {
             return Optional.empty();
         }
         List<Payload> merged = new ArrayList<>();
@@ -202,6 +204,22 @@ final class ProposalBatcher {
         inflight.add(new Inflight(proposal.id(), nextOffset, clockNanos.getAsLong(), assigned));
         counters = counters.plus(merged.size(), records);
         return Optional.of(proposal);
+    }
+
+    /**
+     * Followers with a full disk accept stalled proposals only for the sake of a marker behind them, so a marker must
+     * not wait for these.
+     */
+    private int inflightMax() {
+        boolean bypasses = isStalled()
+                && ProducerBatches.first(waiting.getFirst().batches()).isControl();
+        return settings.proposalsInflightMax() * (bypasses ? 2 : 1);
+    }
+
+    /** Returns whether no proposal can be made, because the oldest one has not committed for several seconds. */
+    boolean isStalled() {
+        return inflight.size() >= settings.proposalsInflightMax()
+                && clockNanos.getAsLong() - inflight.getFirst().proposedNanos >= STALL_NANOS;
     }
 
     /** Completes a request that appends nothing, as soon as the proposals up to an offset are committed. */

@@ -18,7 +18,7 @@ public final class ReserveWrites {
     /** Returns whether a follower accepts these batches until its reserve is used up. */
     public static boolean usesReserve(String topic, Payload batches) {
         return (TopicName.isInternal(topic) && !topic.equals(TopicName.SCHEDULER_PAYLOADS))
-                || ProducerBatches.first(batches).isControl();
+                || ProducerBatches.containsMarker(batches);
     }
 
     /** Returns whether a leader accepts these batches. Copies may be large, so they get only half of the reserve. */

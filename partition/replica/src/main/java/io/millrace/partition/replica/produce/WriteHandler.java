@@ -18,6 +18,7 @@ import io.millrace.partition.replica.produce.ProposalBatcher.AssignedRequest;
 import io.millrace.partition.replica.produce.ProposalBatcher.Proposal;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.TopicName;
 import io.millrace.raft.log.RecentFsyncs;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.model.EntryType;
@@ -128,6 +129,12 @@ public final class WriteHandler {
     }
 
     private void write(Produce produce, Runnable onAccepted) {
+        // The marker must not wait behind stalled records. A coordinator's writes form a chain, and use the reserve.
+        if (proposals.isStalled()
+                && isMarker(produce)
+                && !TopicName.isInternal(replica.id().topic())) {
+            proposals.drainWaiting(this::respondOverloaded);
+        }
         String problem = replica.problem();
         if (replica.isOutOfSpace()) {
             produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
@@ -142,7 +149,7 @@ public final class WriteHandler {
             produce.replyTo()
                     .tell(new PartitionReply.NotEnoughReplicas(produce.requestId(), inSync, replica.minInSync()));
         } else if (!proposals.offer(produce)) {
-            produce.replyTo().tell(new PartitionReply.Overloaded(produce.requestId(), settings.queueBytesMax()));
+            respondOverloaded(produce);
         } else {
             onAccepted.run();
             load.produced(produce.sizeBytes());
@@ -174,7 +181,7 @@ public final class WriteHandler {
             respondNotLeader(produce);
         } else if (message.predecessorId() != PartitionCommand.ProduceInTerm.NO_PREDECESSOR
                 && message.predecessorId() != lastAcceptedInTermId) {
-            produce.replyTo().tell(new PartitionReply.Overloaded(produce.requestId(), settings.queueBytesMax()));
+            respondOverloaded(produce);
         } else {
             lastAcceptedInTermId = PartitionCommand.ProduceInTerm.NO_PREDECESSOR;
             write(produce, () -> lastAcceptedInTermId = produce.requestId());
@@ -354,6 +361,10 @@ public final class WriteHandler {
         assigned.request()
                 .replyTo()
                 .tell(new PartitionReply.OutcomeUnknown(assigned.request().requestId()));
+    }
+
+    private void respondOverloaded(Produce produce) {
+        produce.replyTo().tell(new PartitionReply.Overloaded(produce.requestId(), settings.queueBytesMax()));
     }
 
     private void respondNotLeader(Produce produce) {
