@@ -25,6 +25,9 @@ jobs:
             command: >-
               micromamba create -q -y -p /opt/seaweedfs -c conda-forge seaweedfs && PATH=$PATH:/opt/seaweedfs/bin
               bin/chaos --seconds 1200 --rate 100 --consumers 3 --kafka --transactions --queues --tiered
+          - name: chaos-disks
+            command: bin/chaos --disks --secure --kafka --rate 100 --minutes 20 --max-gap 20
+            options: --privileged
           - name: upgrade
             command: .ci/upgrade
           - name: racks

@@ -7,6 +7,7 @@ import io.millrace.node.config.ExposureCheck;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.node.config.SettingsLoader;
 import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.storage.Ballast;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.FreeSpaceWaiter;
 import io.millrace.node.storage.StartupException;
@@ -139,10 +140,11 @@ public final class Main implements Callable<Integer> {
         boolean hasRun = false;
         RejoinPolicy rejoinPolicy = RejoinPolicy.ALWAYS;
         while (true) {
-            FreeSpaceWaiter.awaitStart(settings.dataDir(), settings.diskReserve());
+            FreeSpaceWaiter.awaitStart(settings.dataDir());
             Broker.Termination termination;
             Duration readyFor;
-            try (Broker broker = Broker.start(settings, rejoinPolicy)) {
+            try (Broker broker = Broker.start(settings, rejoinPolicy);
+                    Ballast unused = new Ballast(settings.dataDir(), settings.diskReserve())) {
                 watchdog.watch(broker);
                 CompletableFuture<Long> readyNanos =
                         broker.whenReady().toCompletableFuture().thenApply(ready -> System.nanoTime());
@@ -174,7 +176,7 @@ public final class Main implements Callable<Integer> {
             watchdog.sleepBeforeRestart(delay);
             if (termination.kind() == Broker.Termination.Kind.OUT_OF_SPACE) {
                 LOG.warn("Waiting for free space and inodes on the disk of {}", settings.dataDir());
-                FreeSpaceWaiter.await(settings.dataDir(), settings.diskReserve());
+                FreeSpaceWaiter.await(settings.dataDir());
             }
         }
     }

@@ -1,6 +1,5 @@
 package io.millrace.node.storage;
 
-import io.millrace.node.config.DiskReserve;
 import io.millrace.protocol.ByteSize;
 import io.millrace.raft.journal.JournalFreeSpace;
 import java.io.IOException;
@@ -19,36 +18,38 @@ public final class FreeSpaceWaiter {
     private static final Duration PAUSE_MIN = Duration.ofSeconds(1);
     private static final Duration PAUSE_MAX = Duration.ofSeconds(30);
 
+    private static final long REQUIRED_BYTES = 2 * JournalFreeSpace.BYTES_MIN;
+
     private FreeSpaceWaiter() {}
 
     /**
      * Returns immediately if there is enough space to open a journal. Otherwise logs an error and waits like
      * {@link #await}.
      */
-    public static void awaitStart(Path directory, DiskReserve reserve) throws InterruptedException {
+    public static void awaitStart(Path directory) throws InterruptedException {
+        if (!hasFreeSpace(directory, JournalFreeSpace.BYTES_MIN)) {
+            Ballast.release(directory);
+        }
         if (!hasFreeSpace(directory, JournalFreeSpace.BYTES_MIN)) {
             LOG.error(
                     "The disk of {} is full; the broker will start when more than {} are free",
                     directory.toAbsolutePath().normalize(),
-                    ByteSize.format(requiredBytes(reserve)));
-            await(directory, reserve);
+                    ByteSize.format(REQUIRED_BYTES));
+            await(directory);
         }
     }
 
     /**
-     * Waits until there is enough space to run and to delete data, which is less than the reserve. Always pauses before
+     * Deletes the {@link Ballast}, and waits until there is enough space to run and to delete data, which is less than the reserve. Always pauses before
      * the first check.
      */
-    public static void await(Path directory, DiskReserve reserve) throws InterruptedException {
+    public static void await(Path directory) throws InterruptedException {
+        Ballast.release(directory);
         Duration pause = PAUSE_MIN;
         do {
             Thread.sleep(pause.toMillis());
             pause = Collections.min(List.of(pause.multipliedBy(2), PAUSE_MAX));
-        } while (!hasFreeSpace(directory, requiredBytes(reserve)));
-    }
-
-    private static long requiredBytes(DiskReserve reserve) {
-        return Math.max(reserve.floorBytes(), 2 * JournalFreeSpace.BYTES_MIN);
+        } while (!hasFreeSpace(directory, REQUIRED_BYTES));
     }
 
     private static boolean hasFreeSpace(Path directory, long bytes) {

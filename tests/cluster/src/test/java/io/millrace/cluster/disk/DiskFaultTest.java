@@ -157,6 +157,8 @@ class DiskFaultTest {
 
             // Below half of the reserve, where followers stop appending too.
             for (int broker : BROKERS) {
+                Await.untilAsserted(() ->
+                        assertThat(cluster.dataOf(broker).resolve("ballast")).hasSize(48 * MIB));
                 disks.get(broker).fillUntil(200 * MIB);
                 awaitHealth(cluster, broker, "DISK_FULL");
             }
@@ -174,6 +176,13 @@ class DiskFaultTest {
             awaitFreed(cluster, "bulk");
             run(cluster, "topic", "delete", "reminders");
             awaitFreed(cluster, "__scheduler_payloads");
+
+            // Another program takes the last byte.
+            for (int broker : BROKERS) {
+                disks.get(broker).fillUntil(MIB);
+            }
+            run(cluster, "topic", "delete", "bulk");
+            assertThat(run(cluster, "consume", "orders", "--until-end")).isEqualTo(Files.readString(FILE));
 
             for (int broker : BROKERS) {
                 disks.get(broker).unfill();

@@ -1,0 +1,72 @@
+package io.millrace.node.storage;
+
+import io.millrace.node.config.DiskReserve;
+import io.millrace.raft.journal.JournalFreeSpace;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A file that occupies space in the data directory, and is deleted when something else has filled the disk. The broker
+ * then has enough space to keep running, so that topics can still be read and deleted.
+ */
+public final class Ballast implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Ballast.class);
+    private static final String FILE = "ballast";
+    private static final long SIZE_BYTES = 3 * JournalFreeSpace.BYTES_MIN;
+    private static final long RELEASE_BELOW_BYTES = JournalFreeSpace.BYTES_MIN + (4 << 20);
+
+    /** The start of a broker should not compete with this write. */
+    private static final long FIRST_CHECK_SECONDS = 5;
+
+    private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor(task -> {
+        Thread created = new Thread(task, "ballast");
+        created.setDaemon(true);
+        return created;
+    });
+
+    /** Creates and deletes the file as the free space changes, until this is closed. */
+    public Ballast(Path directory, DiskReserve reserve) {
+        var unused = thread.scheduleWithFixedDelay(
+                () -> update(directory, reserve), FIRST_CHECK_SECONDS, 1, TimeUnit.SECONDS);
+    }
+
+    private static void update(Path directory, DiskReserve reserve) {
+        Path file = directory.resolve(FILE);
+        long freeBytes = directory.toFile().getUsableSpace();
+        if (freeBytes < RELEASE_BELOW_BYTES) {
+            release(directory);
+        } else if (reserve.bytes() > 0
+                && freeBytes > 2 * (reserve.bytes() + SIZE_BYTES)
+                && file.toFile().length() < SIZE_BYTES) {
+            byte[] block = new byte[64 << 10];
+            ThreadLocalRandom.current().nextBytes(block); // a file system may compress zeros
+            try (OutputStream out = Files.newOutputStream(file)) {
+                for (long written = 0; written < SIZE_BYTES; written += block.length) {
+                    out.write(block);
+                }
+            } catch (IOException e) {
+                LOG.debug("Cannot write {}", file, e); // ProgressMonitor reports a disk that fails
+            }
+        }
+    }
+
+    /** Deletes the file, if it exists. */
+    static void release(Path directory) {
+        if (directory.resolve(FILE).toFile().delete()) {
+            LOG.warn("The disk of {} is full, so its ballast file was deleted. Free space now", directory);
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdown();
+    }
+}
