@@ -267,8 +267,10 @@ public final class ShareApi {
                     case RELEASE -> Action.RELEASE;
                     case REJECT -> Action.REJECT;
                     case RENEW -> Action.RENEW;
+                    case RETURN -> Action.RETURN;
                     case ACTION_UNSPECIFIED, UNRECOGNIZED ->
-                        throw new RequestError.InvalidRequest("action", "must be ACKNOWLEDGE, RELEASE, REJECT or RENEW")
+                        throw new RequestError.InvalidRequest(
+                                        "action", "must be ACKNOWLEDGE, RELEASE, REJECT, RENEW or RETURN")
                                 .asException();
                 };
         LeaseAction.Builder converted = LeaseAction.newBuilder()

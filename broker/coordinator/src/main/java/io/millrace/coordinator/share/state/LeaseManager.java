@@ -29,6 +29,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +55,9 @@ final class LeaseManager {
     private static final int MESSAGES_PER_EVENT_MAX = 2_000;
     /** A failed probe is delayed by this many pauses, so that other messages become the next probes. */
     private static final int PROBE_DELAY_PAUSES = 3;
+
+    /** The most messages in a delivery with a next-to-last attempt, so that few are left to be delivered alone. */
+    private static final int RETRY_BATCH_MAX = 20;
 
     private static final long AVOID_MILLIS = 30_000;
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
@@ -84,6 +88,7 @@ final class LeaseManager {
     private final ShareGroupState state;
     private final ShareContext context;
     private final CircuitBreaker breaker;
+    private final LastAttempts lastAttempts;
 
     /** Longest wait first, so that idle consumers take turns. A missing entry only delays a request. */
     private final Map<WaitKey, Waiter> waiters = new LinkedHashMap<>();
@@ -94,6 +99,7 @@ final class LeaseManager {
         this.state = state;
         this.context = context;
         this.breaker = breaker;
+        this.lastAttempts = new LastAttempts(state, context);
     }
 
     ShareReply acquire(Acquire request) {
@@ -101,7 +107,9 @@ final class LeaseManager {
         Selection selection = Selection.of(request);
         WaitKey key = new WaitKey(memberId, selection.partitions());
         Waiter previous = waiters.remove(key);
-        List<TrackedMessage> chosen = choose(request, selection);
+        avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
+        lastAttempts.onRequest(memberId, partition -> takesLastAttempt(selection, partition));
+        List<TrackedMessage> chosen = choose(request, memberId, selection);
         int leaseMillis = state.settings.leaseMillis();
         if (chosen.isEmpty()) {
             List<Long> waitIds = new ArrayList<>(List.of(++context.lastWaitId));
@@ -157,16 +165,15 @@ final class LeaseManager {
     }
 
     /** Takes from as few partitions as possible, oldest first. A probe is a partition's newest message instead. */
-    private List<TrackedMessage> choose(Acquire request, Selection selection) {
+    private List<TrackedMessage> choose(Acquire request, String memberId, Selection selection) {
         int countMax = Math.min(allowance(), Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX));
         Comparator<MessageMap> order = breaker.isOpen()
                 ? Comparator.comparingLong(set -> -set.last().sequence())
                 : Comparator.comparingLong(set -> set.first().sequence());
-        avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
         List<TrackedMessage> chosen = new ArrayList<>();
         List<TrackedMessage> twins = new ArrayList<>();
         long bytes = 0;
-        for (MessageMap partition : deliverableTo(selection)
+        for (MessageMap partition : deliverableTo(memberId, selection)
                 .sorted(Comparator.comparing(this::isAvoided).thenComparing(order))
                 .toList()) {
             if (chosen.size() >= countMax || (isAvoided(partition) && !chosen.isEmpty())) {
@@ -176,6 +183,7 @@ final class LeaseManager {
             int free = freeLeases(partition.first().partition());
             for (TrackedMessage message : breaker.isOpen() ? List.of(partition.last()) : partition) {
                 bytes += message.stored.getSizeBytes();
+                countMax = Math.min(countMax, batchMax(message.delivery.getCount()));
                 // A due message has outlived its time to live. It remains if expire() has reached its limit.
                 if (chosen.size() + twins.size() >= countMax
                         || offsets.size() >= free
@@ -196,10 +204,35 @@ final class LeaseManager {
         return chosen;
     }
 
-    private Stream<MessageMap> deliverableTo(Selection selection) {
-        return state.index().deliverable.entrySet().stream()
-                .filter(entry -> selection.includes(entry.getKey()) && freeLeases(entry.getKey()) > 0)
+    private int batchMax(int deliveries) {
+        if (state.settings.isIsolated(deliveries + 1)) {
+            return 1;
+        }
+        return deliveries > 0 && state.settings.isIsolated(deliveries + 2) ? RETRY_BATCH_MAX : Integer.MAX_VALUE;
+    }
+
+    private Stream<MessageMap> deliverableTo(String memberId, Selection selection) {
+        Predicate<PartitionKey> takesLast = partition -> takesLastAttempt(selection, partition);
+        return switch (lastAttempts.offer(memberId, takesLast)) {
+            case NOTHING -> Stream.empty();
+            case LAST_ATTEMPT -> select(state.index().lastAttempts, takesLast);
+            case OTHER_MESSAGES -> select(state.index().deliverable, partition -> takes(selection, partition));
+        };
+    }
+
+    private static Stream<MessageMap> select(Map<PartitionKey, MessageMap> messages, Predicate<PartitionKey> wanted) {
+        return messages.entrySet().stream()
+                .filter(entry -> wanted.test(entry.getKey()))
                 .map(Map.Entry::getValue);
+    }
+
+    private boolean takes(Selection selection, PartitionKey partition) {
+        return selection.includes(partition) && freeLeases(partition) > 0;
+    }
+
+    /** Last attempts come first, so one that cannot be read would keep its member from all other messages. */
+    private boolean takesLastAttempt(Selection selection, PartitionKey partition) {
+        return takes(selection, partition) && !avoidedUntilMillis.containsKey(partition);
     }
 
     private int freeLeases(PartitionKey partition) {
@@ -229,7 +262,9 @@ final class LeaseManager {
                 entries.remove();
             } else if (remaining <= 0) {
                 return;
-            } else if (deliverableTo(entry.getValue().selection()).findAny().isPresent()) {
+            } else if (deliverableTo(entry.getKey().memberId(), entry.getValue().selection())
+                    .findAny()
+                    .isPresent()) {
                 ShareReply empty = acquired(List.of());
                 for (Long waitId : entry.getValue().waitIds()) {
                     context.completions.add(new StateChange.Completion<>(waitId, empty));
@@ -248,6 +283,7 @@ final class LeaseManager {
                 return ShareMessages.UNKNOWN;
             }
         }
+        lastAttempts.onSettlement(memberId);
         var settled = command.getKafka() ? settleByPartition(memberId, actions) : settleEach(memberId, actions);
         return reply().setSettled(settled).build();
     }
@@ -425,7 +461,9 @@ final class LeaseManager {
     private StoredDelivery.Builder delayed(TrackedMessage message, long delayMillis) {
         return delayMillis == 0
                 ? message.next(Status.AVAILABLE)
-                : message.next(Status.DELAYED).setRetryAtMillis(context.nowMillis + delayMillis);
+                : message.next(Status.DELAYED)
+                        .setRetryAtMillis(context.nowMillis + delayMillis)
+                        .setLeaseMillis(delayMillis > Integer.MAX_VALUE ? 0 : (int) delayMillis);
     }
 
     private static StoredDelivery.Builder failed(TrackedMessage message, String reason) {
@@ -444,13 +482,13 @@ final class LeaseManager {
             (message.status() == Status.LEASED ? leased : others).add(message);
         }
         if (!leased.isEmpty()) {
+            leased.forEach(lastAttempts::onExpired);
             retry(leased, GROUP_BACKOFF, "the lease expired with no retries left");
         }
-        state.transition(
-                others,
-                message ->
-                        message.status() == Status.DELAYED && message.delivery.getRetryAtMillis() <= context.nowMillis
-                                ? message.next(Status.AVAILABLE)
-                                : failed(message, "the time to live expired"));
+        Map<Boolean, List<TrackedMessage>> byDelayEnded = others.stream()
+                .collect(Collectors.partitioningBy(
+                        it -> it.status() == Status.DELAYED && it.retryAtMillis <= context.nowMillis));
+        state.transition(byDelayEnded.get(true), message -> message.next(Status.AVAILABLE));
+        state.transition(byDelayEnded.get(false), message -> failed(message, "the time to live expired"));
     }
 }

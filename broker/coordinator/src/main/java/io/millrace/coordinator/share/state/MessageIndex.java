@@ -24,6 +24,9 @@ final class MessageIndex {
 
     // The maps have no empty values. A message is in the collections for its current status only.
     final NavigableMap<PartitionKey, MessageMap> deliverable = new TreeMap<>();
+    /** The messages that would be {@link #deliverable}, but must be delivered alone. */
+    final NavigableMap<PartitionKey, MessageMap> lastAttempts = new TreeMap<>();
+
     final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> failedBySource = new TreeMap<>();
     final NavigableMap<Long, NavigableSet<TrackedMessage>> writingByNumber = new TreeMap<>();
 
@@ -36,6 +39,9 @@ final class MessageIndex {
 
     /** The number of messages in {@link #leases}. */
     private int leaseCount;
+
+    private final Map<String, Integer> leasesByMember = new HashMap<>();
+    private final Map<String, Integer> lastAttemptsByMember = new HashMap<>();
 
     /** The unfinished messages of each key hash, by sequence. Empty without key ordering. */
     private final Map<Long, ArrayDeque<TrackedMessage>> byKey = new HashMap<>();
@@ -55,7 +61,17 @@ final class MessageIndex {
     }
 
     int deliverableCount() {
-        return deliverable.values().stream().mapToInt(MessageMap::size).sum();
+        return Stream.concat(deliverable.values().stream(), lastAttempts.values().stream())
+                .mapToInt(MessageMap::size)
+                .sum();
+    }
+
+    boolean holdsLeases(String memberId) {
+        return leasesByMember.containsKey(memberId);
+    }
+
+    boolean holdsLastAttempt(String memberId) {
+        return lastAttemptsByMember.containsKey(memberId);
     }
 
     int leaseCount(PartitionKey partition) {
@@ -107,23 +123,31 @@ final class MessageIndex {
     }
 
     private void link(TrackedMessage message, long nowMillis) {
-        long expiryMillis =
-                settings.ttlMillis() == 0 ? Long.MAX_VALUE : message.stored.getTimestampMillis() + settings.ttlMillis();
+        long expiryMillis = settings.ttlMillis() == 0
+                ? Long.MAX_VALUE
+                : Math.min(message.stored.getTimestampMillis(), Long.MAX_VALUE / 2) + settings.ttlMillis();
         switch (message.status()) {
             case AVAILABLE -> {
                 ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
                 if (sameKey == null || sameKey.getFirst().equals(message)) {
-                    insert(deliverable, message.sequence(), message);
+                    insert(availableLike(message), message.sequence(), message);
                 }
                 timers.schedule(message, expiryMillis);
             }
             case LEASED -> {
                 insert(leases, message.stored.getOffset(), message);
-                leaseCount++;
+                countLease(message, 1);
                 // The log has the lease's duration and not its end, because the clocks of coordinators differ.
                 timers.schedule(message, nowMillis + message.delivery.getLeaseMillis());
             }
-            case DELAYED -> timers.schedule(message, Math.min(expiryMillis, message.delivery.getRetryAtMillis()));
+            case DELAYED -> {
+                // The stored time is too late if the clock has been set back since.
+                int delayMillis = message.delivery.getLeaseMillis();
+                message.retryAtMillis = Math.min(
+                        message.delivery.getRetryAtMillis(),
+                        delayMillis == 0 ? Long.MAX_VALUE : nowMillis + delayMillis);
+                timers.schedule(message, Math.min(expiryMillis, message.retryAtMillis));
+            }
             case FAILED -> put(failedBySource, message.source(), message);
             case WRITING -> put(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
@@ -133,14 +157,27 @@ final class MessageIndex {
     private void unlink(TrackedMessage message) {
         timers.schedule(message, Long.MAX_VALUE);
         switch (message.status()) {
-            case AVAILABLE -> delete(deliverable, message.sequence(), message);
+            case AVAILABLE -> delete(availableLike(message), message.sequence(), message);
             case LEASED -> {
                 delete(leases, message.stored.getOffset(), message);
-                leaseCount--;
+                countLease(message, -1);
             }
             case FAILED -> remove(failedBySource, message.source(), message);
             case WRITING -> remove(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
+        }
+    }
+
+    private Map<PartitionKey, MessageMap> availableLike(TrackedMessage message) {
+        return settings.isIsolated(message.delivery.getCount() + 1) ? lastAttempts : deliverable;
+    }
+
+    private void countLease(TrackedMessage message, int change) {
+        leaseCount += change;
+        String memberId = message.delivery.getMemberId();
+        leasesByMember.merge(memberId, change, (old, added) -> old + added == 0 ? null : old + added);
+        if (settings.isIsolated(message.delivery.getCount())) {
+            lastAttemptsByMember.merge(memberId, change, (old, added) -> old + added == 0 ? null : old + added);
         }
     }
 

@@ -262,7 +262,8 @@ final class ShareGroup {
     /** Starts the effects and ends the waits that the latest event has made possible. */
     void advance() {
         boolean unused = state.cursors.isEmpty() && state.messages.isEmpty() && members.isEmpty();
-        if (unused != (state.header.getUnusedSinceMillis() != 0)) {
+        long unusedSinceMillis = state.header.getUnusedSinceMillis();
+        if (unused != (unusedSinceMillis != 0) || unusedSinceMillis > Math.max(1, context.nowMillis)) {
             state.write(state.header.toBuilder().setUnusedSinceMillis(unused ? Math.max(1, context.nowMillis) : 0));
         }
         if (!unused && state.header.getSettingsOnly()) {

@@ -48,6 +48,7 @@ public record ShareSettings(
         String filter,
         int leaseMillis,
         int retriesMax,
+        boolean isolatesLastAttempt,
         long backoffMillis,
         long backoffMillisMax,
         long ttlMillis,
@@ -124,6 +125,12 @@ public record ShareSettings(
             wholeNumbers(0, 1_000_000),
             "3",
             "The number of deliveries after the first. Kafka's config also counts the first.");
+    private static final Setting<Boolean> ISOLATED = define(
+            "last.retry.isolated",
+            null,
+            FLAG,
+            "true",
+            "Whether a consumer holds no other message during the last retry of a message.");
     private static final Setting<Long> BACKOFF = define(
             "retry.backoff.ms",
             null,
@@ -196,6 +203,7 @@ public record ShareSettings(
                 get(all, EXPRESSION),
                 get(all, LEASE).intValue(),
                 get(all, RETRIES).intValue(),
+                get(all, ISOLATED),
                 get(all, BACKOFF),
                 get(all, BACKOFF_MAX),
                 get(all, TTL),
@@ -219,6 +227,11 @@ public record ShareSettings(
         } catch (ApiException e) {
             return Optional.of(e.error());
         }
+    }
+
+    /** Returns whether a delivery, whose count starts at 1, follows the rules of {@link LastAttempts}. */
+    boolean isIsolated(int deliveryCount) {
+        return isolatesLastAttempt && deliveryCount > Math.max(1, retriesMax);
     }
 
     /** Returns the delay after the failure of a delivery, whose count starts at 1. */

@@ -44,7 +44,7 @@ public final class ShareStateMachine
 
     private final ShareContext context;
     private final int brokerId;
-    /** The wall clock minus the monotonic clock at the start. Later jumps of the wall clock have no effect. */
+    /** The wall clock minus the monotonic clock at the start. The runtime loads again if that changes. */
     private long wallOffsetMillis;
 
     /** Tests a topic id. A topic that is newer than this broker's metadata does not count as deleted. */

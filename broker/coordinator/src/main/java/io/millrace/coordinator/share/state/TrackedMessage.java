@@ -14,6 +14,9 @@ final class TrackedMessage implements Comparable<TrackedMessage> {
     /** When the lease, the delay or the time to live ends. {@link MessageTimers} maintains it. */
     long dueMillis = Long.MAX_VALUE;
 
+    /** When the delay of a DELAYED message ends. {@link MessageIndex} maintains it. */
+    long retryAtMillis;
+
     // The neighbors with the same due time.
     @Nullable TrackedMessage older;
 

@@ -43,6 +43,7 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests one group on one partition. Effects complete at once, except for scans at the end of the log. */
@@ -188,6 +189,75 @@ class ShareStateMachineTest {
         assertThat(ShareSettings.DEFAULT.backoffAfter(1_000)).isEqualTo(30_000);
     }
 
+    @ParameterizedTest
+    @CsvSource({"release,1", "release,4", "hang,1", "hang,4", "crash,1", "crash,4"})
+    void badMessageIsTheOnlyDeadLetter(String failure, String retries) {
+        produce(0, 100);
+        join(Map.of("max.retries", retries));
+        String member = "a";
+        for (int round = 0; round < 1_000 && progress().getSummary().getStartOffset() < 100; round++) {
+            List<Long> held = new ArrayList<>();
+            while (held.addAll(acquire(member, 30))) {} // the consumer prefetches all that it can get
+            for (long offset : held) {
+                if (!held.contains(50L) || failure.equals("release")) {
+                    settle(member, held.contains(50L) ? Action.RELEASE : Action.ACKNOWLEDGE, offset);
+                }
+            }
+            member = failure.equals("crash") ? "a" + round : member;
+            advance(30_000);
+        }
+
+        assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(50L);
+        assertThat(progress()).isEqualTo(finishedAt(100, 1, 0));
+    }
+
+    @Test
+    void oneBusyConsumerIsDrainedForALastAttempt() {
+        produce(0, 100);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("a", 2);
+        acquire("b", 1);
+        settle("a", Action.RELEASE, 0);
+
+        assertThat(acquire("a", 1)).isEmpty();
+        assertThat(acquire("b", 1)).containsExactly(3L);
+        completions.clear();
+        settle("a", Action.ACKNOWLEDGE, 1);
+        assertThat(completions).isNotEmpty();
+        assertThat(acquire("a", 10)).containsExactly(0L);
+        failOver();
+        assertThat(acquire("a", 10)).isEmpty();
+        settle("a", Action.ACKNOWLEDGE, 0);
+        assertThat(acquire("a", 10)).hasSize(10);
+    }
+
+    @Test
+    void hungConsumerWithCreditsGetsNoLastAttempt() {
+        produce(0, 2);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("hung", 2);
+        advance(30_000);
+
+        assertThat(acquire("hung", 2)).isEmpty();
+        assertThat(acquire("b", 2)).containsExactly(0L);
+    }
+
+    @Test
+    void retryDelayFollowsAClockThatIsSetBack() {
+        produce(0, 1);
+        join(Map.of());
+        advance(1_000_000_000);
+        join(Map.of());
+        acquire("a", 1);
+        settle("a", Action.RELEASE, 0);
+        now = 1;
+        failOver();
+
+        assertThat(acquire("a", 1)).isEmpty();
+        advance(1_000);
+        assertThat(acquire("a", 1)).containsExactly(0L);
+    }
+
     @Test
     void onlyTheHolderOfALiveLeaseCanAcknowledgeAndMayRepeatIt() {
         produce(0, 2);
@@ -237,7 +307,7 @@ class ShareStateMachineTest {
     @Test
     void circuitBreakerKeepsAnOutageFromDrainingTheTopic() {
         produce(0, 100);
-        join(Map.of("circuit.breaker.failure.percent", "90", "max.retries", "1"));
+        join(Map.of("circuit.breaker.failure.percent", "90", "max.retries", "1", "last.retry.isolated", "false"));
         acquire("a", 30).forEach(offset -> settle("a", Action.RELEASE, offset));
         assertThat(acquire("a", 30)).isEmpty();
         failOver();

@@ -439,7 +439,6 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             tickScheduled = false;
             long nowNanos = nanoTime();
             if (consumedSinceTick) {
-                // Otherwise, waiting for a slow application would use up the retries of messages that it never saw.
                 buffered.forEach(delivery -> delivery.restartTimeout(nowNanos));
                 consumedSinceTick = false;
             }

@@ -39,6 +39,7 @@ final class Delivery implements QueueMessage {
 
     private long leasedAtNanos;
     private long progressAtNanos;
+    private boolean received;
     private boolean settled;
     /** Why the application can no longer settle the message. */
     private @Nullable MillraceException lost;
@@ -131,6 +132,7 @@ final class Delivery implements QueueMessage {
     boolean startProcessing(long nowNanos) {
         checkLease(nowNanos);
         restartTimeout(nowNanos);
+        received = true;
         return isHeld();
     }
 
@@ -149,7 +151,8 @@ final class Delivery implements QueueMessage {
             String reason = "not processed within the processingTimeout of " + processingTimeout.toMillis() + " ms";
             LOG.warn("Releasing {}: {}", this, reason);
             markLost(leaseError("was " + reason));
-            logFailure(submit(action(Action.RELEASE, reason)));
+            // A message that was only prefetched has not failed.
+            logFailure(submit(action(received ? Action.RELEASE : Action.RETURN, reason)));
         } else if (isHeld() && nowNanos - leasedAtNanos >= leaseNanos / RENEWALS_PER_LEASE) {
             var unused = renewLease();
         }

@@ -224,10 +224,13 @@ class DefaultQueueConsumerTest {
         var second = queue.receiveAsync(1).join().get(0).ack();
         advance(Duration.ofMinutes(4));
         assertThat(CompletableFuture.allOf(first, second)).isCompleted();
-        assertThat(sent).extracting(Settlement::getAction).doesNotContain(Action.RELEASE);
+        assertThat(sent).extracting(Settlement::getAction).doesNotContain(Action.RETURN);
 
         advance(Duration.ofMinutes(2));
-        assertThat(sent).extracting(Settlement::getAction).containsOnlyOnce(Action.RELEASE);
+        assertThat(sent)
+                .extracting(Settlement::getAction)
+                .containsOnlyOnce(Action.RETURN)
+                .doesNotContain(Action.RELEASE);
     }
 
     @Test
