@@ -176,7 +176,9 @@ final class ControllerDecisions {
                 request.name(),
                 topicUuids.get(),
                 replicationFactor,
-                assignment.isEmpty() ? place(metadata, live, weights.get(), partitions, replicationFactor) : assignment,
+                assignment.isEmpty()
+                        ? place(metadata, live, weights.get(), List.of(), partitions, replicationFactor)
+                        : assignment,
                 new TreeMap<>(request.settings()),
                 request.allowance().owner()));
     }
@@ -224,7 +226,12 @@ final class ControllerDecisions {
 
     /** Places new partitions, avoiding brokers with full disks if there are enough others. */
     private static List<List<Integer>> place(
-            ClusterMetadata metadata, LiveBrokers live, ReplicaWeights weights, int partitions, int replicationFactor) {
+            ClusterMetadata metadata,
+            LiveBrokers live,
+            ReplicaWeights weights,
+            List<List<Integer>> existing,
+            int partitions,
+            int replicationFactor) {
         NavigableSet<Integer> candidates = candidates(metadata, live, replicationFactor);
         NavigableSet<Integer> withFreeSpace = new TreeSet<>(candidates);
         withFreeSpace.removeAll(live.fullDisks());
@@ -232,6 +239,7 @@ final class ControllerDecisions {
                 metadata,
                 withFreeSpace.size() < replicationFactor ? candidates : withFreeSpace,
                 weights,
+                existing,
                 partitions,
                 replicationFactor);
     }
@@ -298,7 +306,7 @@ final class ControllerDecisions {
                 added == 0
                         ? List.of()
                         : assignment.isEmpty()
-                                ? place(metadata, live, weights.get(), added, replicationFactor)
+                                ? place(metadata, live, weights.get(), topic.partitions(), added, replicationFactor)
                                 : assignment,
                 added == 0 ? "" : request.allowance().owner()));
     }

@@ -22,6 +22,9 @@ import java.util.TreeSet;
  * bytes in, bytes out and requests. An idle cluster is therefore balanced by leader count, and traffic matters more as
  * it grows. A balanced cluster is left alone. Among equally good transfers, those to the preferred leader win.
  *
+ * <p>Each topic comes first: no transfer concentrates one, and those that spread one are made even if the totals are
+ * even ({@link TopicSpread}).
+ *
  * <p>Balancing terminates for three reasons. Each transfer lowers the sum of squared loads, and must leave the target
  * below the source's previous load by a margin. Balancing starts at one threshold and stops at a lower one. A
  * transferred partition has a cooldown, regardless of its load. Nothing is transferred during a fault, when elections
@@ -66,7 +69,7 @@ public final class LeaderBalancer {
     private record Candidate(
             String topic, PartitionKey id, int leader, List<Integer> targets, int preferred, double weight) {}
 
-    private record Step(Candidate partition, int to, double gain) {}
+    private record Step(Candidate partition, int to, double gain, boolean spreadsTopic) {}
 
     private final BalancerInput input;
     private final BalanceHistory history;
@@ -74,6 +77,7 @@ public final class LeaderBalancer {
     private final long cooldownCutoffMillis;
     private final NavigableMap<Integer, Double> loads = new TreeMap<>();
     private final List<Candidate> movable = new ArrayList<>();
+    private final TopicSpread topics = new TopicSpread(this::capacityOf);
 
     private LeaderBalancer(BalancerInput input, BalanceHistory history, BalancerSettings settings) {
         this.input = input;
@@ -103,14 +107,14 @@ public final class LeaderBalancer {
         double limit = settings.threshold() * (history.balancing() ? BalancerSettings.STOP_FRACTION : 1);
         List<LeaderMove> moves = new ArrayList<>();
         boolean unbalanced = imbalance() > limit;
-        while (unbalanced && moves.size() < settings.movesMax()) {
-            Optional<Step> best = bestStep();
+        while (moves.size() < settings.movesMax()) {
+            Optional<Step> best = bestStep(unbalanced);
             if (best.isEmpty()) {
                 unbalanced = false; // no transfer improves the balance
-            } else {
-                moves.add(applyStep(best.get()));
-                unbalanced = imbalance() > settings.threshold() * BalancerSettings.STOP_FRACTION;
+                break;
             }
+            moves.add(applyStep(best.get()));
+            unbalanced = imbalance() > settings.threshold() * (unbalanced ? BalancerSettings.STOP_FRACTION : 1);
         }
         return new Plan(
                 moves,
@@ -193,6 +197,7 @@ public final class LeaderBalancer {
                                         + known.load().requestsPerSecond() / requests)
                                 / 3;
                 loads.merge(known.broker(), weight, Double::sum);
+                topics.add(topic.id(), known.broker(), weight, 1);
                 if (!history.isInCooldown(id, cooldownCutoffMillis)) {
                     List<Integer> targetReplicas = topic.targetReplicas(partition);
                     List<Integer> targets = topic.replicas(partition).stream()
@@ -236,7 +241,7 @@ public final class LeaderBalancer {
 
     // Transfers
 
-    private Optional<Step> bestStep() {
+    private Optional<Step> bestStep(boolean unbalanced) {
         double margin = BalancerSettings.MARGIN * mean();
         Step best = null;
         for (Candidate partition : movable) {
@@ -250,13 +255,17 @@ public final class LeaderBalancer {
                 double difference = sourceLoad / capacityOf(partition.leader())
                         - targetLoad / capacityOf(to)
                         - partition.weight() * perCapacity;
-                if (difference < margin) {
+                TopicSpread.Effect effect =
+                        topics.effectOf(partition.id().topicId(), partition.leader(), to, partition.weight());
+                boolean spreads = effect == TopicSpread.Effect.SPREADS;
+                if (!spreads && (!unbalanced || difference < margin || effect == TopicSpread.Effect.CONCENTRATES)) {
                     continue;
                 }
                 // Before the preference factor, this is half the reduction in the sum of squares.
-                double gain = partition.weight() * difference * preference(partition, to);
-                if (best == null || gain > best.gain()) {
-                    best = new Step(partition, to, gain);
+                double gain =
+                        partition.weight() * difference * Math.pow(preference(partition, to), Math.signum(difference));
+                if (best == null || (spreads == best.spreadsTopic() ? gain > best.gain() : spreads)) {
+                    best = new Step(partition, to, gain, spreads);
                 }
             }
         }
@@ -275,6 +284,8 @@ public final class LeaderBalancer {
         NavigableMap<Integer, Double> before = relativeToMean();
         loads.merge(partition.leader(), -partition.weight(), Double::sum);
         loads.merge(step.to(), partition.weight(), Double::sum);
+        topics.add(partition.id().topicId(), partition.leader(), partition.weight(), -1);
+        topics.add(partition.id().topicId(), step.to(), partition.weight(), 1);
         movable.remove(partition);
         return new LeaderMove(
                 partition.topic(),
@@ -284,11 +295,12 @@ public final class LeaderBalancer {
                 step.to(),
                 String.format(
                         Locale.ROOT,
-                        "broker %d is at %.0f%% of the mean load, broker %d at %.0f%%%s",
+                        "broker %d is at %.0f%% of the mean load, broker %d at %.0f%%%s%s",
                         partition.leader(),
                         100 * before.getOrDefault(partition.leader(), 0.0),
                         step.to(),
                         100 * before.getOrDefault(step.to(), 0.0),
-                        step.to() == partition.preferred() ? " (preferred leader)" : ""));
+                        step.to() == partition.preferred() ? " (preferred leader)" : "",
+                        step.spreadsTopic() && step.gain() <= 0 ? "; this spreads the topic's leaders" : ""));
     }
 }

@@ -21,7 +21,7 @@ import java.util.TreeSet;
 /**
  * Plans the reassignments away from draining and lost brokers. Each replica goes to a live broker that is not draining.
  * In order of priority, it prefers free disk space, a rack without another replica of the partition, the fewest
- * replicas relative to capacity, and the lowest id. The new broker takes the old one's position in the preferred leader
+ * replicas of the topic and then of all topics relative to capacity, and the lowest id. The new broker takes the old one's position in the preferred leader
  * order. The result is deterministic.
  *
  * <p>A reassignment whose target must also be vacated is redirected. One whose cause has gone away, because the broker
@@ -57,6 +57,9 @@ public final class ClusterReassignmentPlanner {
     /** Each broker's replica count once all reassignments have completed. */
     private final Map<Integer, Integer> replicas;
 
+    /** The same for the topic that is being planned. */
+    private final Map<Integer, Integer> topicReplicas = new HashMap<>();
+
     private final List<PlannedReassignment> moves = new ArrayList<>();
     private final List<BlockedPartition> blocked = new ArrayList<>();
 
@@ -82,6 +85,7 @@ public final class ClusterReassignmentPlanner {
     public static Plan plan(ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, Set<Integer> lost) {
         ClusterReassignmentPlanner planner = new ClusterReassignmentPlanner(metadata, alive, full, lost);
         for (TopicMetadata topic : metadata.topics().values()) {
+            planner.startTopic(topic);
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 planner.planPartition(topic, partition);
             }
@@ -110,6 +114,7 @@ public final class ClusterReassignmentPlanner {
             TopicMetadata topic,
             int replicationFactor) {
         ClusterReassignmentPlanner planner = new ClusterReassignmentPlanner(metadata, alive, full, Set.of());
+        planner.startTopic(topic);
         List<List<Integer>> resized = new ArrayList<>();
         for (int partition = 0; partition < topic.partitionCount(); partition++) {
             resized.add(planner.resized(topic.targetReplicas(partition), replicationFactor));
@@ -117,17 +122,29 @@ public final class ClusterReassignmentPlanner {
         return resized;
     }
 
+    private void startTopic(TopicMetadata topic) {
+        topicReplicas.clear();
+        for (int partition = 0; partition < topic.partitionCount(); partition++) {
+            topic.targetReplicas(partition).forEach(broker -> topicReplicas.merge(broker, 1, Integer::sum));
+        }
+    }
+
+    private void count(int broker, int change) {
+        replicas.merge(broker, change, Integer::sum);
+        topicReplicas.merge(broker, change, Integer::sum);
+    }
+
     private List<Integer> resized(List<Integer> targetReplicas, int size) {
         List<Integer> to = new ArrayList<>(targetReplicas);
         while (to.size() < size) {
             Integer added = bestCandidate(to).orElseThrow();
             to.add(added);
-            replicas.merge(added, 1, Integer::sum);
+            count(added, 1);
         }
         while (to.size() > size) {
             Integer removed = replicaToRemove(to);
             to.remove(removed);
-            replicas.merge(removed, -1, Integer::sum);
+            count(removed, -1);
         }
         return to;
     }
@@ -139,6 +156,7 @@ public final class ClusterReassignmentPlanner {
                         .thenComparing(broker -> !full.contains(broker))
                         .thenComparing(Comparator.comparingLong((Integer broker) -> inSameRack(broker, all))
                                 .reversed())
+                        .thenComparingDouble(broker -> -topicReplicas.getOrDefault(broker, 0) / capacityOf(broker))
                         .thenComparing(Comparator.comparingDouble(
                                         (Integer broker) -> replicas.getOrDefault(broker, 0) / capacityOf(broker))
                                 .reversed())
@@ -234,8 +252,8 @@ public final class ClusterReassignmentPlanner {
                 .toList();
         List<Integer> to = RackSpread.spread(metadata, from, emptiestFirst);
         if (!to.equals(from)) {
-            from.forEach(broker -> replicas.merge(broker, -1, Integer::sum));
-            to.forEach(broker -> replicas.merge(broker, 1, Integer::sum));
+            from.forEach(broker -> count(broker, -1));
+            to.forEach(broker -> count(broker, 1));
             add(topic, partition, to, ReassignmentCause.CLUSTER_GROWTH, "one rack has a majority of its replicas");
         }
     }
@@ -285,8 +303,8 @@ public final class ClusterReassignmentPlanner {
                 } else {
                     to.set(position, replacement.get());
                     vacated.add(broker);
-                    replicas.merge(broker, -1, Integer::sum);
-                    replicas.merge(replacement.get(), 1, Integer::sum);
+                    count(broker, -1);
+                    count(replacement.get(), 1);
                 }
             }
         }
@@ -315,6 +333,7 @@ public final class ClusterReassignmentPlanner {
                 .filter(broker -> !others.contains(broker))
                 .min(Comparator.<Integer, Boolean>comparing(full::contains)
                         .thenComparingLong(broker -> inSameRack(broker, others))
+                        .thenComparingDouble(broker -> topicReplicas.getOrDefault(broker, 0) / capacityOf(broker))
                         .thenComparingDouble(this::loadWithOneMore)
                         .thenComparing(Comparator.naturalOrder()));
     }

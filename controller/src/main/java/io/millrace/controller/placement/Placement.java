@@ -23,12 +23,14 @@ import java.util.stream.IntStream;
  * <ol>
  *   <li>Spread a partition's replicas over as many racks as possible. A broker without a rack counts as its own failure
  *       domain.
- *   <li>Equalize the cluster-wide load relative to capacity. A partition goes to the racks, and within each to the
+ *   <li>Spread the topic's replicas over the racks and then over the brokers, in proportion to their capacities. An empty
+ *       broker therefore gets only its share of each new topic.
+ *   <li>Among the remaining choices, equalize the cluster-wide load relative to capacity. A partition goes to the racks, and within each to the
  *       broker, with the lowest resulting load. With equal weights and equal racks, replica counts then differ by at
  *       most one, or by no more than before.
  *   <li>Break ties in favor of brokers that share few partitions, so that a failed broker's work is spread over all
  *       others.
- *   <li>Balance preferred leaders relative to capacity, as far as the chosen replicas allow. Each new partition may
+ *   <li>Balance the topic's preferred leaders, and then those of the cluster, relative to capacity and as far as the chosen replicas allow. Each new partition may
  *       shift leaders within the same placement ({@link PreferredLeaders}). On an empty cluster, leader counts differ
  *       by at most one. The traffic of new partitions is not known yet, so
  *       {@link io.millrace.controller.balance.LeaderBalancer} balances by load later.
@@ -49,12 +51,23 @@ public final class Placement {
 
     private final double[] rackCapacity;
     private final double[] rackLoad;
+    /** The topic's replicas on each broker and in each rack, minus their shares of all that it will have. */
+    private final double[] surplus;
+
+    private final double[] rackSurplus;
+
     /** The weight of each new replica. */
     private final double weight;
     /** The number of partitions that each pair of brokers shares. */
     private final int[][] sharedPartitions;
 
-    private Placement(ClusterMetadata metadata, NavigableSet<Integer> alive, ReplicaWeights weights) {
+    private Placement(
+            ClusterMetadata metadata,
+            NavigableSet<Integer> alive,
+            ReplicaWeights weights,
+            List<List<Integer>> existing,
+            int added,
+            int replicationFactor) {
         brokers = alive.stream().mapToInt(Integer::intValue).toArray();
         weight = weights.mean();
         capacity = new double[brokers.length];
@@ -92,7 +105,16 @@ public final class Placement {
                 addLoad(here, weights.of(new PartitionKey(topic.id(), number)));
             }
         }
-        leaders = new PreferredLeaders(capacity, leaderCounts);
+        surplus = PreferredLeaders.surplus(
+                capacity, existing.stream().flatMap(List::stream).map(positions::get), added * replicationFactor);
+        rackSurplus = new double[brokers.length];
+        for (int i = 0; i < brokers.length; i++) {
+            rackSurplus[rack[i]] += surplus[i];
+        }
+        leaders = new PreferredLeaders(
+                capacity,
+                leaderCounts,
+                PreferredLeaders.surplus(capacity, existing.stream().map(it -> positions.get(it.get(0))), added));
     }
 
     /**
@@ -108,12 +130,23 @@ public final class Placement {
             ReplicaWeights weights,
             int partitions,
             int replicationFactor) {
+        return place(metadata, alive, weights, List.of(), partitions, replicationFactor);
+    }
+
+    /** Places more partitions of a topic, given the replicas of those that it has. */
+    public static List<List<Integer>> place(
+            ClusterMetadata metadata,
+            Collection<Integer> alive,
+            ReplicaWeights weights,
+            List<List<Integer>> existing,
+            int partitions,
+            int replicationFactor) {
         NavigableSet<Integer> candidates = new TreeSet<>(alive);
         if (partitions < 1 || replicationFactor < 1 || replicationFactor > candidates.size()) {
             throw new IllegalArgumentException("cannot place " + partitions + " partitions with " + replicationFactor
                     + " replicas on brokers " + candidates);
         }
-        Placement placement = new Placement(metadata, candidates, weights);
+        Placement placement = new Placement(metadata, candidates, weights, existing, partitions, replicationFactor);
         for (int partition = 0; partition < partitions; partition++) {
             placement.add(replicationFactor);
         }
@@ -128,6 +161,8 @@ public final class Placement {
         int[] chosen = new int[replicationFactor];
         for (int i = 0; i < replicationFactor; i++) {
             chosen[i] = next(Arrays.copyOf(chosen, i));
+            surplus[chosen[i]]++;
+            rackSurplus[rack[chosen[i]]]++;
         }
         addLoad(chosen, weight);
         leaders.place(chosen);
@@ -141,6 +176,8 @@ public final class Placement {
                 .min(Comparator.<Integer>comparingLong(at -> Arrays.stream(chosen)
                                 .filter(other -> rack[other] == rack[at])
                                 .count())
+                        .thenComparingDouble(at -> PreferredLeaders.whole(rackSurplus[rack[at]]))
+                        .thenComparingDouble(at -> PreferredLeaders.whole(surplus[at]))
                         .thenComparingDouble(at -> (rackLoad[rack[at]] + weight) / rackCapacity[rack[at]])
                         .thenComparingDouble(at -> (load[at] + weight) / capacity[at])
                         .thenComparingInt(at -> Arrays.stream(chosen)

@@ -1,5 +1,6 @@
 package io.millrace.controller.placement;
 
+import io.millrace.controller.balance.TopicSpread;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.ReassignmentCause;
@@ -11,11 +12,13 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /**
  * Plans reassignments that equalize the brokers' load relative to their capacity, using {@link ReplicaWeights}. It
@@ -28,6 +31,9 @@ import java.util.TreeMap;
  *
  * <p>Rack violations are fixed first. If a partition has two replicas in one rack and none in another, one moves to the
  * least loaded broker there, regardless of its load.
+ *
+ * <p>No reassignment concentrates a topic ({@link TopicSpread}). Those that spread one are preferred, and are the exception
+ * to the rule above: they are made at the end even if the totals are even.
  *
  * <p>A broker with a full disk can give up replicas but receives none. A reassignment copies the whole replica, so
  * differences below half a replica are tolerated. Nothing is reassigned during a fault.
@@ -114,12 +120,20 @@ public final class ReplicaBalancer {
         }
     }
 
-    private record Step(BrokerUsage from, BrokerUsage to, Partition partition, double gain, boolean balancesLeaders) {}
+    private record Step(
+            BrokerUsage from,
+            BrokerUsage to,
+            Partition partition,
+            double gain,
+            boolean evensTotals,
+            boolean spreadsTopic,
+            boolean balancesLeaders) {}
 
     private final ClusterMetadata metadata;
     private final Set<Integer> full;
     private final ReplicaWeights weights;
     private final NavigableMap<Integer, BrokerUsage> usageByBroker = new TreeMap<>();
+    private final TopicSpread topics = new TopicSpread(id -> Objects.requireNonNull(usageByBroker.get(id)).capacity);
     /** Whether any replica is being reassigned to another broker. */
     private boolean anyInProgress;
     /** Whether the plan fixes a rack violation. */
@@ -190,7 +204,7 @@ public final class ReplicaBalancer {
         List<PlannedReassignment> moves = new ArrayList<>();
         spreadOverRacks(moves, movesMax);
         while (moves.size() < movesMax) {
-            Optional<Step> step = best();
+            Optional<Step> step = best(false).or(() -> best(true));
             if (step.isEmpty()) {
                 break;
             }
@@ -240,13 +254,33 @@ public final class ReplicaBalancer {
                 .toList();
     }
 
+    /** Balances each topic, and then the partitions that are the only ones of their topics. */
     private void balancePreferredLeaders(List<PlannedReassignment> moves, int movesMax) {
+        Map<Long, List<Partition>> byTopic = movable().stream()
+                .collect(Collectors.groupingBy(
+                        it -> it.topic().partitionCount() == 1
+                                ? Long.MAX_VALUE
+                                : it.topic().id(),
+                        TreeMap::new,
+                        Collectors.toList()));
+        byTopic.values().forEach(partitions -> balancePreferredLeaders(partitions, moves, movesMax));
+    }
+
+    private void balancePreferredLeaders(List<Partition> partitions, List<PlannedReassignment> moves, int movesMax) {
         List<BrokerUsage> brokers = List.copyOf(usageByBroker.values());
         List<Integer> ids = List.copyOf(usageByBroker.keySet());
+        double[] capacity =
+                brokers.stream().mapToDouble(usage -> usage.capacity).toArray();
         PreferredLeaders leaders = new PreferredLeaders(
-                brokers.stream().mapToDouble(usage -> usage.capacity).toArray(),
-                brokers.stream().mapToInt(usage -> usage.preferred).toArray());
-        List<Partition> partitions = movable();
+                capacity,
+                brokers.stream().mapToInt(usage -> usage.preferred).toArray(),
+                partitions.get(0).topic().partitionCount() == 1
+                        ? new double[0]
+                        : PreferredLeaders.surplus(
+                                capacity,
+                                partitions.stream()
+                                        .map(it -> ids.indexOf(it.replicas().get(0))),
+                                0));
         partitions.forEach(partition ->
                 leaders.add(partition.replicas().stream().mapToInt(ids::indexOf).toArray()));
         Set<Integer> changedPartitions = new HashSet<>();
@@ -290,14 +324,19 @@ public final class ReplicaBalancer {
                 reason);
     }
 
-    /** Returns a step from the most loaded broker that can shed a replica to the least loaded one that can take it. */
-    private Optional<Step> best() {
+    /**
+     * Returns a step from the most loaded broker that can shed a replica to the least loaded one that can take it.
+     *
+     * @param forTopic whether to look for a step that spreads a topic, whatever it does to the totals
+     */
+    private Optional<Step> best(boolean forTopic) {
         List<BrokerUsage> byLoad = new ArrayList<>(usageByBroker.values());
         byLoad.sort(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id));
-        for (int from = byLoad.size() - 1; from > 0; from--) {
-            for (int to = 0; to < from; to++) {
-                Optional<Step> step =
-                        full.contains(byLoad.get(to).id) ? Optional.empty() : best(byLoad.get(from), byLoad.get(to));
+        for (int from = byLoad.size() - 1; from >= 0; from--) {
+            for (int to = 0; to < (forTopic ? byLoad.size() : from); to++) {
+                Optional<Step> step = full.contains(byLoad.get(to).id)
+                        ? Optional.empty()
+                        : best(byLoad.get(from), byLoad.get(to), forTopic);
                 if (step.isPresent()) {
                     return step;
                 }
@@ -306,14 +345,19 @@ public final class ReplicaBalancer {
         return Optional.empty();
     }
 
-    private Optional<Step> best(BrokerUsage from, BrokerUsage to) {
+    private Optional<Step> best(BrokerUsage from, BrokerUsage to, boolean forTopic) {
         double margin = MARGIN * weights.mean() / Math.max(from.capacity, to.capacity);
         Step best = null;
         for (Partition partition : from.movable) {
             double weight = partition.weight();
-            if (partition.replicas().contains(to.id)
-                    || to.relativeLoadWith(weight) > from.relativeLoad() - margin
-                    || from.relativeLoadWith(-weight) < to.relativeLoad()
+            boolean evensTotals = to.relativeLoadWith(weight) <= from.relativeLoad() - margin
+                    && from.relativeLoadWith(-weight) >= to.relativeLoad();
+            if (partition.replicas().contains(to.id) || !(forTopic || evensTotals)) {
+                continue;
+            }
+            TopicSpread.Effect effect = topics.effectOf(partition.topic().id(), from.id, to.id, weight);
+            boolean spreads = effect == TopicSpread.Effect.SPREADS;
+            if ((forTopic ? !spreads : effect == TopicSpread.Effect.CONCENTRATES)
                     || replicasInRackOf(to, from, partition) > replicasInRackOf(from, from, partition)) {
                 continue;
             }
@@ -323,9 +367,11 @@ public final class ReplicaBalancer {
             boolean isPreferredLeader = partition.replicas().get(0) == from.id;
             boolean balancesLeaders = isPreferredLeader == (from.preferredWith(0) > to.preferredWith(1));
             if (best == null
-                    || gain > best.gain()
-                    || (gain == best.gain() && balancesLeaders && !best.balancesLeaders())) {
-                best = new Step(from, to, partition, gain, balancesLeaders);
+                    || (spreads != best.spreadsTopic()
+                            ? spreads
+                            : gain > best.gain()
+                                    || (gain == best.gain() && balancesLeaders && !best.balancesLeaders()))) {
+                best = new Step(from, to, partition, gain, evensTotals, spreads, balancesLeaders);
             }
         }
         return Optional.ofNullable(best);
@@ -354,7 +400,11 @@ public final class ReplicaBalancer {
                 100 * relative(from),
                 to.id,
                 100 * relative(to));
-        return applyMove(partition, from, to, reason);
+        return applyMove(
+                partition,
+                from,
+                to,
+                step.evensTotals() ? reason : "broker " + from.id + " has more of the topic than broker " + to.id);
     }
 
     private PlannedReassignment applyMove(Partition partition, BrokerUsage from, BrokerUsage to, String reason) {
@@ -372,6 +422,7 @@ public final class ReplicaBalancer {
 
     private void account(BrokerUsage usage, Partition partition, boolean isPreferredLeader, int sign) {
         usage.load += sign * partition.weight();
+        topics.add(partition.topic().id(), usage.id, partition.weight(), sign);
         usage.replicas += sign;
         usage.preferred += isPreferredLeader ? sign : 0;
         usage.bytesInPerSecond += sign * weights.bytesInPerSecond(partition.id());

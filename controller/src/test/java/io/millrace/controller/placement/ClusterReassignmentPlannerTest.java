@@ -22,7 +22,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.ToIntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
@@ -340,21 +344,32 @@ class ClusterReassignmentPlannerTest {
     }
 
     /**
-     * Checks that each replica goes to a broker with the fewest replicas among those that do not host the partition.
+     * Checks that each replica goes to a broker with the fewest replicas of the topic, and then in total, among those that do not host the partition.
      */
     private static void checkThatEachGoesToTheEmptiest(
             ClusterMetadata metadata, List<PlannedReassignment> moves, Set<Integer> candidates) {
         Map<Integer, Integer> replicas = ClusterReassignmentPlanner.targetReplicaCounts(metadata);
+        Map<String, Map<Integer, Integer>> byTopic = new TreeMap<>();
         for (PlannedReassignment move : moves) {
+            Map<Integer, Integer> ofTopic = byTopic.computeIfAbsent(move.topic(), name -> {
+                TopicMetadata topic = metadata.topic(name).orElseThrow();
+                return IntStream.range(0, topic.partitionCount())
+                        .mapToObj(topic::targetReplicas)
+                        .flatMap(List::stream)
+                        .collect(Collectors.toMap(id -> id, id -> 1, Integer::sum));
+            });
+            ToIntFunction<Integer> rank = id -> 1_000 * ofTopic.getOrDefault(id, 0) + replicas.getOrDefault(id, 0);
             for (int position = 0; position < move.to().size(); position++) {
                 int left = move.from().get(position);
                 int taken = move.to().get(position);
                 if (left != taken) {
                     assertThat(candidates.stream()
                                     .filter(broker -> !move.from().contains(broker))
-                                    .map(broker -> replicas.getOrDefault(broker, 0)))
+                                    .map(rank::applyAsInt))
                             .as("%s", move)
-                            .allMatch(count -> count >= replicas.getOrDefault(taken, 0));
+                            .allMatch(count -> count >= rank.applyAsInt(taken));
+                    ofTopic.merge(left, -1, Integer::sum);
+                    ofTopic.merge(taken, 1, Integer::sum);
                     replicas.merge(left, -1, Integer::sum);
                     replicas.merge(taken, 1, Integer::sum);
                 }
