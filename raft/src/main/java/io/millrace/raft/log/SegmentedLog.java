@@ -182,6 +182,11 @@ public final class SegmentedLog implements Closeable {
         return compacted.summary().map(CompactedLogSummary::startOffset).orElse(segmentsStart);
     }
 
+    /** Returns whether an entry of this log ends a transaction. */
+    public boolean hasMarker(Entry entry) {
+        return entry.type() == EntryType.DATA && offsets.hasMarker(entry.payload());
+    }
+
     /** Returns the offset of the next record to be appended. */
     public long nextOffset() {
         return view.nextOffset();

@@ -75,7 +75,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         INSTANCE
     }
 
-    /** Entry types that follow the flush policy. All others are always fsynced. */
+    /** Entry types that follow the flush policy. All others are always fsynced, and so are transaction markers. */
     private static final Set<EntryType> POLICY_FLUSHED_TYPES =
             EnumSet.of(EntryType.DATA, EntryType.DIGEST, EntryType.TIME);
 
@@ -313,8 +313,12 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
 
     private void appendPending() {
         if (!pendingEntries.isEmpty()) {
-            attempt(open -> open.append(pendingEntries));
-            mustFsync |= pendingEntries.stream().anyMatch(entry -> !POLICY_FLUSHED_TYPES.contains(entry.type()));
+            attempt(open -> {
+                open.append(pendingEntries);
+                // If an abort marker were lost, the producer's next commit would include the aborted records.
+                mustFsync |= pendingEntries.stream()
+                        .anyMatch(entry -> !POLICY_FLUSHED_TYPES.contains(entry.type()) || open.hasMarker(entry));
+            });
             pendingEntries.clear();
         }
     }

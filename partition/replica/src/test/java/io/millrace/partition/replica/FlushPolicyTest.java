@@ -11,10 +11,12 @@ import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.protocol.FlushPolicy;
+import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.TestDisk;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Payload;
 import io.millrace.raft.runtime.LogWriterTest;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.TransferOutcome;
@@ -120,6 +122,23 @@ class FlushPolicyTest {
     private static void assertDuplicate(PartitionReply reply) {
         assertThat(reply).isInstanceOfSatisfying(Produced.class, written -> assertThat(written.repeated())
                 .isTrue());
+    }
+
+    @Test
+    void transactionMarkerSurvivesAPowerLoss() {
+        ReplicaGroup group = group(1);
+        LeaderObserved leader = group.awaitLeader(0);
+        assertWritten(group.produce(ref(leader), "a"));
+        Payload marker = Payload.wrap(
+                new TransactionMarker(7, (short) 0, 1, false).toBatch(0).toByteArray());
+        assertWritten(group.produce(ref(leader), 1, marker));
+        assertWritten(group.produce(ref(leader), "lost"));
+
+        losePower(group, 1);
+        start(group, 1);
+        group.awaitLeader(leader.term());
+
+        assertThat(group.status(1).highWatermark()).isEqualTo(2);
     }
 
     @Test

@@ -29,6 +29,11 @@ public interface OffsetReader {
      */
     long maxTimestamp(Payload data);
 
+    /** Returns whether an entry has a transaction marker. The payload must be well-formed. */
+    default boolean hasMarker(Payload data) {
+        return false;
+    }
+
     /** Returns a reader for payloads that consist of one or more v2 record batches with assigned offsets. */
     static OffsetReader recordBatches() {
         return RecordBatchOffsetReader.INSTANCE;

@@ -10,6 +10,8 @@ enum RecordBatchOffsetReader implements OffsetReader {
     private static final int BASE_OFFSET = 0;
     private static final int BATCH_LENGTH = 8;
     private static final int MAGIC = 16;
+    private static final int ATTRIBUTES = 21;
+    private static final int CONTROL_BIT = 1 << 5;
     private static final int LAST_OFFSET_DELTA = 23;
     private static final int MAX_TIMESTAMP = 35;
     private static final int HEADER_BYTES = 61;
@@ -56,6 +58,18 @@ enum RecordBatchOffsetReader implements OffsetReader {
             at = batchEnd;
         } while (at < end);
         return max;
+    }
+
+    @Override
+    public boolean hasMarker(Payload data) {
+        ByteBuffer bytes = ByteBuffer.wrap(data.array());
+        int end = data.arrayOffset() + data.sizeBytes();
+        for (int at = data.arrayOffset(); at < end; at = endOfBatch(bytes, at, end)) {
+            if ((bytes.getShort(at + ATTRIBUTES) & CONTROL_BIT) != 0) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private static int endOfBatch(ByteBuffer bytes, int at, int end) {
