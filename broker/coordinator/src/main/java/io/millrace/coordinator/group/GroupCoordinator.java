@@ -15,13 +15,16 @@ import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.TopicName;
+import java.util.function.LongSupplier;
 
 /**
  * The definition of the group coordinator for the coordinator runtime.
  *
  * @param authorizer limits a pattern subscription to the topics that its subscriber may read
+ * @param wallMillis the cluster's time, which carries ages across a change of coordinator
  */
-public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer)
+public record GroupCoordinator(
+        GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer, LongSupplier wallMillis)
         implements CoordinatorType<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> {
 
     @Override
@@ -55,7 +58,7 @@ public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry
 
             @Override
             public GroupStateMachine finish(long nowMillis) {
-                return new GroupStateMachine(table, assignors, authorizer, limits, nowMillis);
+                return new GroupStateMachine(table, assignors, authorizer, limits, nowMillis, wallMillis.getAsLong());
             }
         };
     }

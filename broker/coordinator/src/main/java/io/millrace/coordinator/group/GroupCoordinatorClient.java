@@ -245,7 +245,7 @@ public final class GroupCoordinatorClient {
 
     /** Returns the reply of a coordinator without groups, which is correct while the groups topic does not exist. */
     private GroupReply replyWithoutGroups(GroupCommand command) {
-        return new GroupStateMachine(new GroupTable(), AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0)
+        return new GroupStateMachine(new GroupTable(), AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0, 0)
                 .handle(command, 0)
                 .reply();
     }

@@ -67,6 +67,9 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private static final int ERROR_CHARS_MAX = 500;
     private static final int LOGGED_PROBLEMS_MAX = 100;
     private static final long EFFECT_WARNING_INTERVAL_MILLIS = 30_000;
+    private static final Duration CLOCK_CHECK_INTERVAL = Duration.ofSeconds(5);
+    /** A smaller step of the wall clock is ignored. */
+    private static final long CLOCK_STEP_MILLIS_MIN = 30_000;
 
     private record PartitionResponse(PartitionReply reply) implements ReplicaMessage {}
 
@@ -81,6 +84,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         LOAD,
         NEXT_COMMAND,
         REPORT_STALLED,
+        CHECK_CLOCK,
         EXPIRE
     }
 
@@ -137,6 +141,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private long lastRequestId;
     private long expireAtMillis = Long.MAX_VALUE;
     private long nextEffectWarningMillis = Long.MIN_VALUE;
+    /** The wall clock minus the monotonic clock when the state machine was loaded. */
+    private long wallOffsetMillis;
 
     /**
      * Creates the behavior. It stops when the partition loses leadership.
@@ -199,6 +205,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
                 .onMessageEquals(Timer.REPORT_STALLED, () -> guarded(this::reportStalled))
                 .onMessageEquals(Timer.NEXT_COMMAND, () -> guarded(commands::runNext))
                 .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
+                .onMessageEquals(Timer.CHECK_CLOCK, () -> guarded(this::checkClock))
                 .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
                 .onSignal(PostStop.class, stopped -> onStop())
                 .build();
@@ -293,6 +300,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         }
         List<R> damage = keysToDamage.stream().map(type.records()::damaged).toList();
         damage.forEach(load.loader::replay);
+        wallOffsetMillis = settings.wallMillis().getAsLong() - nowMillis();
+        timers.startTimerWithFixedDelay(Timer.CHECK_CLOCK, CLOCK_CHECK_INTERVAL);
         CoordinatorStateMachine<C, R, P> machine = load.loader.finish(nowMillis());
         Checkpointer<R> checkpointer = new Checkpointer<>(
                 machine, type.records(), writes, settings.limits().checkpointBytes(), this::truncateBefore);
@@ -363,6 +372,17 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             apply(serving, serving.machine().metadataChanged(state.metadata(), nowMillis()));
         } else if (loading != null) {
             serveIfLoaded(loading);
+        }
+    }
+
+    /** A state machine reads the wall clock only when it is loaded, so that is how it follows a corrected one. */
+    private void checkClock() {
+        long stepMillis = settings.wallMillis().getAsLong() - nowMillis() - wallOffsetMillis;
+        if (serving != null && Math.abs(stepMillis) >= CLOCK_STEP_MILLIS_MIN) {
+            getContext()
+                    .getLog()
+                    .warn("The cluster's time has changed by {} s; loading {} again", stepMillis / 1_000, replica);
+            unload(PartitionReply.OutcomeUnknown::new, Duration.ZERO);
         }
     }
 

@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
  * The settings that all coordinators of a broker share.
  *
  * @param monotonicMillis the clock of the state machines
- * @param wallMillis the clock for record timestamps, which are only informational
+ * @param wallMillis the cluster's time. A coordinator loads its log again when this clock steps
  */
 public record CoordinatorSettings(
         MetadataView view,

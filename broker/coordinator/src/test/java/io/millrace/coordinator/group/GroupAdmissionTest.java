@@ -209,7 +209,7 @@ class GroupAdmissionTest {
         for (KeyedRecord<StoredGroupRecord> record : records) {
             table.apply(CODEC.decode(CODEC.key(record), CODEC.encode(record)).orElseThrow());
         }
-        return new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0);
+        return new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0, 0);
     }
 
     private static GroupCommand heartbeat(String group, String member, String instance, long epoch) {

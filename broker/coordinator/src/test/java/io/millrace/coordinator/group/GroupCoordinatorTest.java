@@ -104,14 +104,15 @@ class GroupCoordinatorTest {
                 new GroupCoordinator(
                         new GroupStateMachine.Limits(100, 10, 1_000_000_000L, 2_000),
                         AssignorRegistry.builtIn(),
-                        Authorizer.ALLOW_ALL),
+                        Authorizer.ALLOW_ALL,
+                        () -> 0),
                 REPLICA,
                 TERM,
                 partition.ref(),
                 new CoordinatorSettings(
                         view,
                         () -> nowMillis,
-                        () -> 0,
+                        () -> nowMillis,
                         new CoordinatorSettings.Limits(checkpointBytes, 1, 16 << 20, 100),
                         new CapacityRegistry(),
                         (topic, number, offset, reason) -> {}),

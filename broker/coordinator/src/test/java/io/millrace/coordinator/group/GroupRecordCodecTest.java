@@ -69,7 +69,7 @@ class GroupRecordCodecTest {
                                 .build()),
                 "4a13 0809 1003 1a0b 0a0408071001 1005 1a0178 2002");
         assertFormat(GroupRecords.pendingOffsetTombstone("g", 9, PARTITION), "520a 0809 1a06 0a0408071001");
-        assertFormat(GroupRecords.marker("g", 9, 3), "5a04 0809 1003");
+        assertFormat(GroupRecords.marker("g", 9, 3, 0), "5a04 0809 1003");
         assertFormat(GroupRecords.markerTombstone("g", 0), "6000");
         assertFormat(GroupRecords.barrier("g"), "6a00");
     }

@@ -29,6 +29,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
+import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,6 +38,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -56,6 +58,7 @@ class CoordinatorActorTest {
     private final TreeMap<Long, Payload> log = new TreeMap<>();
 
     private long logEnd;
+    private final AtomicLong wallMillis = new AtomicLong();
     private long lastRequest;
     private ActorRef<ReplicaMessage> coordinator = KIT.system().deadLetters();
 
@@ -74,11 +77,24 @@ class CoordinatorActorTest {
         start(1 << 30);
     }
 
+    @Test
+    void stateIsLoadedAgainAfterTheClockSteps() {
+        start();
+        advance(60_000);
+        expectIdle();
+        wallMillis.set(-3_600_000);
+
+        Await.untilAsserted(() -> {
+            TIME.timePasses(Duration.ofSeconds(5));
+            partition.expectMessageClass(PartitionCommand.GetOffsets.class, Duration.ofMillis(20));
+        });
+    }
+
     private void start(long checkpointBytes) {
         var settings = new CoordinatorSettings(
                 CaughtUpView.of(ClusterMetadata.EMPTY),
                 () -> 0,
-                () -> 0,
+                wallMillis::get,
                 new CoordinatorSettings.Limits(checkpointBytes, 2, 1 << 20, 2),
                 new CapacityRegistry(),
                 (topic, number, offset, reason) -> unreadable.add(reason));

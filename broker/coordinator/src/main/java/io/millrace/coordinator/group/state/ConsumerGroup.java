@@ -38,6 +38,7 @@ public final class ConsumerGroup {
     private long epoch;
 
     private long emptyMillis;
+    private long emptySinceMillis;
     private boolean damaged;
     private StoredConsumerTimeouts timeouts = StoredConsumerTimeouts.getDefaultInstance();
 
@@ -69,6 +70,7 @@ public final class ConsumerGroup {
             case GROUP -> {
                 epoch = record.getGroup().getEpoch();
                 emptyMillis = record.getGroup().getEmptyMillis();
+                emptySinceMillis = record.getGroup().getEmptySinceMillis();
             }
             case MEMBER -> {
                 members.put(record.getMember().getMemberId(), Member.of(record.getMember()));
@@ -113,7 +115,7 @@ public final class ConsumerGroup {
     /** Returns the records that recreate this group from scratch. */
     List<KeyedRecord<StoredGroupRecord>> records() {
         List<KeyedRecord<StoredGroupRecord>> records = new ArrayList<>();
-        records.add(GroupRecords.group(name, epoch, emptyMillis));
+        records.add(GroupRecords.group(name, epoch, emptyMillis, emptySinceMillis));
         if (damaged) {
             records.add(GroupRecords.damaged(name));
         }
@@ -182,6 +184,10 @@ public final class ConsumerGroup {
                 .orElse("");
     }
 
+    long emptySinceMillis() {
+        return emptySinceMillis;
+    }
+
     long emptyMillis() {
         return emptyMillis;
     }
@@ -227,7 +233,8 @@ public final class ConsumerGroup {
     }
 
     private List<Object> storedState() {
-        return List.of(name, epoch, emptyMillis, damaged, timeouts, principals, classic, members, offsets);
+        return List.of(
+                name, epoch, emptyMillis, emptySinceMillis, damaged, timeouts, principals, classic, members, offsets);
     }
 
     @Override

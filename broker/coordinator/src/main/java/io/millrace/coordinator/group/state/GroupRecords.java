@@ -56,9 +56,16 @@ public final class GroupRecords {
     }
 
     public static KeyedRecord<StoredGroupRecord> group(String group, long epoch, long emptyMillis) {
+        return group(group, epoch, emptyMillis, 0);
+    }
+
+    static KeyedRecord<StoredGroupRecord> group(String group, long epoch, long emptyMillis, long emptySinceMillis) {
         return of(
                 group,
-                record().setGroup(StoredGroup.newBuilder().setEpoch(epoch).setEmptyMillis(emptyMillis)));
+                record().setGroup(StoredGroup.newBuilder()
+                        .setEpoch(epoch)
+                        .setEmptyMillis(emptyMillis)
+                        .setEmptySinceMillis(emptySinceMillis)));
     }
 
     public static KeyedRecord<StoredGroupRecord> groupTombstone(String group) {
@@ -116,8 +123,12 @@ public final class GroupRecords {
         return of(group, record().setPendingOffsetTombstone(removed));
     }
 
-    public static KeyedRecord<StoredGroupRecord> marker(String group, long producerId, long number) {
-        var marker = StoredLastMarker.newBuilder().setProducerId(producerId).setTransactionNumber(number);
+    public static KeyedRecord<StoredGroupRecord> marker(
+            String group, long producerId, long number, long writtenMillis) {
+        var marker = StoredLastMarker.newBuilder()
+                .setProducerId(producerId)
+                .setTransactionNumber(number)
+                .setWrittenMillis(writtenMillis);
         return of(group, record().setTransactionMarker(marker));
     }
 

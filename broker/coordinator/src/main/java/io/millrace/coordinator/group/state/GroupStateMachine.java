@@ -46,12 +46,16 @@ public final class GroupStateMachine
     /** The maximum interval between records of how long groups have been empty. */
     private static final long EMPTY_RECORD_INTERVAL_MILLIS = 3_600_000;
 
+    private static final long CHECK_INTERVAL_MILLIS = 60_000;
+    /** How long a group without members, offsets and settings is kept. This is the interval of Kafka's check. */
+    private static final long UNUSED_MILLIS_MAX = 600_000;
+
     /**
      * The limits of a coordinator.
      *
      * @param groupsMax the maximum number of groups per coordinator
      * @param membersMax the maximum number of members per group
-     * @param offsetsRetentionMillis how long a group without members is kept
+     * @param offsetsRetentionMillis how long offsets are kept without a member that subscribes to their topic
      * @param deposedMillisMax how long a deposed coordinator may keep acknowledging heartbeats before it notices; its
      *     successor extends all sessions by this time
      * @param initialRebalanceDelayMillis how long the first rebalance of a classic group waits for another member
@@ -72,6 +76,10 @@ public final class GroupStateMachine
         private long emptyRecordIntervalMillis() {
             return Math.max(1, Math.min(EMPTY_RECORD_INTERVAL_MILLIS, offsetsRetentionMillis / 10));
         }
+
+        private long checkIntervalMillis() {
+            return Math.min(CHECK_INTERVAL_MILLIS, emptyRecordIntervalMillis());
+        }
     }
 
     private final GroupTable table;
@@ -89,27 +97,37 @@ public final class GroupStateMachine
 
     private TopicsSnapshot topics = TopicsSnapshot.NONE;
     private SecurityMetadata security = SecurityMetadata.EMPTY;
-    private long emptyRecordedMillis;
+    private final long wallOffsetMillis;
+    private long checkedMillis;
+    private long subscriptionsCheckAtMillis;
 
     /**
      * Creates a state machine that takes over the groups in the table, if there are any.
      *
      * @param authorizer limits a pattern subscription to the topics that its subscriber may read
+     * @param wallMillis the cluster's time at {@code nowMillis}
      */
     public GroupStateMachine(
-            GroupTable table, AssignorRegistry assignors, Authorizer authorizer, Limits limits, long nowMillis) {
+            GroupTable table,
+            AssignorRegistry assignors,
+            Authorizer authorizer,
+            Limits limits,
+            long nowMillis,
+            long wallMillis) {
         this.table = table;
         this.authorizer = authorizer;
         this.membership = new GroupMembership(table, assignors, limits);
         this.classic = new ClassicMembership(table, limits);
         this.mixed = new MixedGroups(table, membership, classic);
         this.kafkaConsumers = new KafkaConsumerMembership(table, membership, mixed);
-        this.transactions = new TransactionalOffsets(table, nowMillis);
+        this.transactions = new TransactionalOffsets(table, nowMillis, wallMillis);
         this.commits = new OffsetCommits(table, classic, transactions, this::markInUse);
         this.admission = new GroupAdmission(table, membership, classic.groups, limits.groupsMax());
         this.limits = limits;
         table.setLimits(limits);
-        this.emptyRecordedMillis = nowMillis;
+        this.wallOffsetMillis = wallMillis - nowMillis;
+        this.checkedMillis = nowMillis;
+        this.subscriptionsCheckAtMillis = nowMillis;
         for (ConsumerGroup group : table.groups().values()) {
             membership.takeOver(group, nowMillis + limits.deposedMillisMax());
             classic.takeOver(group, nowMillis + limits.deposedMillisMax());
@@ -134,11 +152,11 @@ public final class GroupStateMachine
                         transactions.nextDeadlineMillis())
                 .flatMapToLong(OptionalLong::stream)
                 .min();
-        if (emptySince.isEmpty()) {
+        if (table.groups().isEmpty()) {
             return next;
         }
-        long recordAtMillis = emptyRecordedMillis + limits.emptyRecordIntervalMillis();
-        return OptionalLong.of(next.isPresent() ? Math.min(next.getAsLong(), recordAtMillis) : recordAtMillis);
+        long checkAtMillis = checkedMillis + limits.checkIntervalMillis();
+        return OptionalLong.of(next.isPresent() ? Math.min(next.getAsLong(), checkAtMillis) : checkAtMillis);
     }
 
     @Override
@@ -237,7 +255,7 @@ public final class GroupStateMachine
     /** Restarts the retention period of an empty group that is still in use. */
     private void markInUse(String name, DecisionBuilder decision) {
         Optional<ConsumerGroup> group = table.group(name);
-        if (group.isEmpty() || group.get().emptyMillis() > 0) {
+        if (group.isEmpty() || group.get().emptyMillis() > 0 || group.get().emptySinceMillis() != 0) {
             decision.emit(
                     GroupRecords.group(name, group.map(ConsumerGroup::epoch).orElse(0L), 0));
         }
@@ -283,16 +301,10 @@ public final class GroupStateMachine
     }
 
     private GroupReply deleteOffsets(ConsumerGroup group, GroupCommand.DeleteOffsets delete, DecisionBuilder decision) {
-        Optional<Set<String>> classicTopics =
-                classic.describe(group).map(ClassicMembership::subscribedTopics).orElse(Optional.of(Set.of()));
-        if (classicTopics.isEmpty()) {
+        Set<String> subscribed = subscribedTopics(group).orElse(null);
+        if (subscribed == null) {
             return rejected(new GroupError.GroupNotEmpty(group.name(), memberCount(group)));
         }
-        Set<String> subscribed = new HashSet<>(classicTopics.get());
-        subscribed.addAll(topics.names(group.owners().keySet()).values()); // includes the matches of patterns
-        group.members()
-                .values()
-                .forEach(member -> subscribed.addAll(member.settings().topics()));
         List<PartitionKey> kept = new ArrayList<>();
         for (PartitionKey partition : GroupMessages.keys(delete.getPartitionsList())) {
             if (topics.withId(partition.topicId())
@@ -309,6 +321,23 @@ public final class GroupStateMachine
         return GroupReply.newBuilder()
                 .setOffsetsDeleted(GroupReply.OffsetsDeleted.newBuilder().addAllSubscribed(GroupMessages.refs(kept)))
                 .build();
+    }
+
+    /** Returns empty if the members do not use the consumer protocol type, so that their subscriptions are unknown. */
+    private Optional<Set<String>> subscribedTopics(ConsumerGroup group) {
+        return classic.describe(group)
+                .map(ClassicMembership::subscribedTopics)
+                .orElse(Optional.of(Set.of()))
+                .map(ofClassicMembers -> {
+                    Set<String> subscribed = new HashSet<>(ofClassicMembers);
+                    subscribed.addAll(
+                            topics.names(group.owners().keySet()).values()); // includes the matches of patterns
+                    group.members().values().forEach(member -> {
+                        subscribed.addAll(member.settings().topics());
+                        subscribed.addAll(topics.names(member.target()).values());
+                    });
+                    return subscribed;
+                });
     }
 
     // Administration and expiry.
@@ -476,28 +505,70 @@ public final class GroupStateMachine
         membership.expire(decision);
         classic.expire(decision);
         transactions.expire(decision);
-        if (nowMillis >= emptyRecordedMillis + limits.emptyRecordIntervalMillis()) {
-            recordEmptyGroups(decision);
+        if (nowMillis >= checkedMillis + limits.checkIntervalMillis()) {
+            checkedMillis = nowMillis;
+            expireEmptyGroups(decision);
+            if (nowMillis >= subscriptionsCheckAtMillis) {
+                subscriptionsCheckAtMillis = nowMillis + limits.emptyRecordIntervalMillis();
+                List.copyOf(table.groups().values()).stream()
+                        .filter(group -> !group.isEmpty() && !group.isDamaged())
+                        .forEach(group -> subscribedTopics(group)
+                                .ifPresent(subscribed -> expireOffsets(group, subscribed, decision)));
+            }
         }
         return finish(decision);
     }
 
     /**
-     * Records how long each group has been empty, and deletes the expired ones. Only time during which a coordinator
-     * was running counts.
+     * Deletes the groups that have been empty for too long, by either of two measures. The wall clock includes restarts,
+     * and the time during which a coordinator was running is right even if the clock was wrong.
      */
-    private void recordEmptyGroups(DecisionBuilder decision) {
-        emptyRecordedMillis = decision.nowMillis;
+    private void expireEmptyGroups(DecisionBuilder decision) {
+        long wallMillis = decision.nowMillis + wallOffsetMillis;
+        boolean isCrowded = table.groups().size() > limits.groupsMax() / 4;
         for (Map.Entry<String, Long> since : List.copyOf(emptySince.entrySet())) {
             ConsumerGroup group = table.group(since.getKey()).orElseThrow();
-            long empty =
-                    hasPendingOffsets(group.name()) ? 0 : group.emptyMillis() + decision.nowMillis - since.getValue();
-            if (empty >= limits.offsetsRetentionMillis()) {
+            if (hasPendingOffsets(group.name()) || memberCount(group) > 0) {
+                markInUse(group.name(), decision);
+                continue;
+            }
+            long unrecorded = decision.nowMillis - since.getValue();
+            long running = group.emptyMillis() + unrecorded;
+            long sinceMillis =
+                    group.emptySinceMillis() == 0 ? Math.max(1, wallMillis - running) : group.emptySinceMillis();
+            boolean isUnused = group.offsets().isEmpty()
+                    && !group.isDamaged()
+                    && group.timeouts().equals(StoredConsumerTimeouts.getDefaultInstance());
+            long limit = Math.min(
+                    limits.offsetsRetentionMillis(), !isUnused ? Long.MAX_VALUE : isCrowded ? 0 : UNUSED_MILLIS_MAX);
+            if (Math.max(running, wallMillis - sinceMillis) >= limit) {
                 deleteGroup(group.name(), decision);
-            } else {
-                decision.emit(GroupRecords.group(group.name(), group.epoch(), empty));
+            } else if (group.emptySinceMillis() == 0 || unrecorded >= limits.emptyRecordIntervalMillis()) {
+                decision.emit(GroupRecords.group(group.name(), group.epoch(), running, sinceMillis));
                 emptySince.put(group.name(), decision.nowMillis);
             }
         }
+    }
+
+    /** Deletes the offsets of topics that a group with members no longer uses (KIP-211). A commit restarts the period. */
+    private void expireOffsets(ConsumerGroup group, Set<String> subscribed, DecisionBuilder decision) {
+        long wallMillis = Math.max(1, decision.nowMillis + wallOffsetMillis);
+        new TreeMap<>(group.offsets()).forEach((partition, committed) -> {
+            boolean isUsed = topics.withId(partition.topicId())
+                            .map(topic -> subscribed.contains(topic.name()))
+                            .orElse(true)
+                    || !table.transactions(group.name()).pendingFor(partition).isEmpty();
+            long before = committed.unsubscribedSinceMillis();
+            long sinceMillis = isUsed ? 0 : before == 0 ? wallMillis : Math.min(before, wallMillis);
+            if (!isUsed && wallMillis - sinceMillis >= limits.offsetsRetentionMillis()) {
+                decision.emit(GroupRecords.offsetTombstone(group.name(), partition));
+            } else if (sinceMillis != before) {
+                decision.emit(GroupRecords.offset(
+                        group.name(),
+                        committed.toStored(partition).toBuilder()
+                                .setUnsubscribedSinceMillis(sinceMillis)
+                                .build()));
+            }
+        });
     }
 }

@@ -23,7 +23,7 @@ final class GroupTransactions {
     private final SortedMap<Long, SortedMap<PartitionKey, StoredPendingOffset>> pending = new TreeMap<>();
 
     /** A producer's number only increases, until it is forgotten. */
-    private final SortedMap<Long, Long> lastMarkers = new TreeMap<>();
+    private final SortedMap<Long, StoredLastMarker> lastMarkers = new TreeMap<>();
 
     private long heapBytes;
 
@@ -41,7 +41,7 @@ final class GroupTransactions {
             case PENDING_OFFSET_TOMBSTONE -> remove(record.getPendingOffsetTombstone());
             case TRANSACTION_MARKER -> {
                 StoredLastMarker marker = record.getTransactionMarker();
-                lastMarkers.put(marker.getProducerId(), marker.getTransactionNumber());
+                lastMarkers.put(marker.getProducerId(), marker);
                 pendingOf(marker.getProducerId()).stream()
                         .filter(offset -> offset.getTransactionNumber() <= marker.getTransactionNumber())
                         .forEach(this::remove);
@@ -86,7 +86,8 @@ final class GroupTransactions {
 
     List<KeyedRecord<StoredGroupRecord>> records() {
         List<KeyedRecord<StoredGroupRecord>> records = new ArrayList<>();
-        lastMarkers.forEach((producerId, number) -> records.add(GroupRecords.marker(group, producerId, number)));
+        lastMarkers.forEach((id, it) ->
+                records.add(GroupRecords.marker(group, id, it.getTransactionNumber(), it.getWrittenMillis())));
         pending().forEach(offset -> records.add(GroupRecords.pendingOffset(group, offset)));
         return records;
     }
@@ -97,11 +98,13 @@ final class GroupTransactions {
 
     /** Returns the number of the producer's last marker, or 0 if there is none. */
     long lastMarker(long producerId) {
-        return lastMarkers.getOrDefault(producerId, 0L);
+        return lastMarkers
+                .getOrDefault(producerId, StoredLastMarker.getDefaultInstance())
+                .getTransactionNumber();
     }
 
-    List<Long> producersWithMarkers() {
-        return List.copyOf(lastMarkers.keySet());
+    List<StoredLastMarker> markers() {
+        return List.copyOf(lastMarkers.values());
     }
 
     boolean hasPending() {

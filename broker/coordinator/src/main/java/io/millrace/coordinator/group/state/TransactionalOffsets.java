@@ -5,10 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredLastMarker;
 import io.millrace.coordinator.format.StoredPendingOffset;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +27,7 @@ import java.util.stream.Stream;
  * last wins, in whichever order the transactions end.
  */
 final class TransactionalOffsets {
-    /** How long a marker is remembered: much longer than any request is in flight. A failover restarts the period. */
+    /** How long a marker is remembered: much longer than any request is in flight. */
     static final long MARKER_RETENTION_MILLIS = 24 * 3_600_000L;
 
     private static final int MARKERS_PER_COORDINATOR_MAX = 100_000;
@@ -47,11 +49,22 @@ final class TransactionalOffsets {
     /** When each remembered marker expires, earliest first. */
     private final Map<Producer, Long> markerDeadlines = new LinkedHashMap<>();
 
-    TransactionalOffsets(GroupTable table, long nowMillis) {
+    private final long wallOffsetMillis;
+
+    TransactionalOffsets(GroupTable table, long nowMillis, long wallMillis) {
         this.table = table;
+        this.wallOffsetMillis = wallMillis - nowMillis;
+        List<Map.Entry<Producer, Long>> ages = new ArrayList<>();
         for (GroupTransactions known : table.transactions()) {
-            known.producersWithMarkers().forEach(id -> remember(new Producer(known.group, id), nowMillis));
+            for (StoredLastMarker marker : known.markers()) {
+                long age = marker.getWrittenMillis() == 0 ? 0 : wallMillis - marker.getWrittenMillis();
+                ages.add(Map.entry(new Producer(known.group, marker.getProducerId()), age));
+            }
         }
+        // The clock may have jumped, so every marker is kept for a part of the period.
+        ages.sort(Map.Entry.<Producer, Long>comparingByValue().reversed());
+        ages.forEach(it -> remember(
+                it.getKey(), nowMillis - Math.max(0, Math.min(it.getValue(), MARKER_RETENTION_MILLIS / 24 * 23))));
     }
 
     /** Returns why the transaction cannot take these offsets, or empty if it can. */
@@ -125,7 +138,8 @@ final class TransactionalOffsets {
                 decision.emit(GroupRecords.offset(group, own.getOffset()));
             }
         }
-        decision.emit(GroupRecords.marker(group, end.getProducerId(), end.getTransactionNumber()));
+        decision.emit(GroupRecords.marker(
+                group, end.getProducerId(), end.getTransactionNumber(), decision.nowMillis + wallOffsetMillis));
         remember(new Producer(group, end.getProducerId()), decision.nowMillis);
         expire(decision);
     }

@@ -65,6 +65,9 @@ public final class TransactionStateMachine
         implements CoordinatorStateMachine<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply> {
     static final int PAGE_SIZE = 200;
     private static final int EXPIRED_AT_ONCE_MAX = 1_000;
+    /** No id expires this soon after loading, so that the other brokers' clocks can overrule a wrong local one. */
+    private static final long CLOCK_GRACE_MILLIS = 60_000;
+
     private static final TransactionReply PRODUCER_ID_NEEDED =
             TransactionReply.newBuilder().setProducerIdNeeded(true).build();
     private static final StoredTransactionRecord BARRIER =
@@ -75,7 +78,7 @@ public final class TransactionStateMachine
      *
      * @param partitionsMax per transaction
      * @param groupsMax per transaction
-     * @param idExpirationMillis how long an unused id is kept; loading starts this time again
+     * @param idExpirationMillis how long an unused id is kept
      */
     public record Limits(int idsMax, int partitionsMax, int groupsMax, long idExpirationMillis) {
         public static Limits withIdExpiration(long idExpirationMillis) {
@@ -98,7 +101,7 @@ public final class TransactionStateMachine
     private final TransactionCapacities capacities;
     private final Limits limits;
     private final int brokerId;
-    /** The wall clock minus the monotonic clock at loading. Later jumps of the wall clock have no effect. */
+    /** The wall clock minus the monotonic clock at loading. The runtime loads again if the wall clock steps. */
     private final long wallOffsetMillis;
 
     /** When an open transaction times out, or an idle id expires. A completing or damaged id has no deadline. */
@@ -506,6 +509,11 @@ public final class TransactionStateMachine
                 if (state.isOpen() && state.transaction().getStartedAtMillis() > wallMillis()) {
                     // The earlier coordinator's clock was ahead. Each later one would start the timeout again.
                     store(id, state.with(state.transaction().toBuilder().setStartedAtMillis(wallMillis())));
+                } else if (!state.isInProgress()
+                        && !state.stored().getDamaged()
+                        && (state.stored().getUsedAtMillis() == 0
+                                || state.stored().getUsedAtMillis() > wallMillis() + CLOCK_GRACE_MILLIS)) {
+                    store(id, state); // sets the time from which the id expires
                 } else {
                     track(id, state);
                 }
@@ -585,7 +593,10 @@ public final class TransactionStateMachine
         } else if (state.isOpen()) {
             deadlines.put(id, startMillis + state.stored().getTimeoutMillis());
         } else if (!state.isCompleting()) {
-            deadlines.put(id, nowMillis + limits.idExpirationMillis());
+            long leftMillis = limits.idExpirationMillis()
+                    - Math.max(0, wallMillis() - state.stored().getUsedAtMillis());
+            deadlines.put(
+                    id, nowMillis + Math.max(leftMillis, Math.min(limits.idExpirationMillis(), CLOCK_GRACE_MILLIS)));
         } else if (!unmarked.containsKey(id)) {
             deadlines.remove(id);
             sendMarkers(id, state);

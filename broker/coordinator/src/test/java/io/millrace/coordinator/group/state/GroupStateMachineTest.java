@@ -38,7 +38,7 @@ class GroupStateMachineTest {
         GroupTable table = new GroupTable();
         committed.records().forEach(table::apply);
         GroupStateMachine fresh =
-                new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, LIMITS, now);
+                new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, LIMITS, now, now);
         fresh.topicsChanged(topics, now).records().forEach(committed::apply);
         return fresh;
     }

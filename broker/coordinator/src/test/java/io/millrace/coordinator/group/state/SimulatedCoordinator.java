@@ -56,6 +56,7 @@ final class SimulatedCoordinator {
                 AssignorRegistry.builtIn(),
                 Authorizer.ALLOW_ALL,
                 new GroupStateMachine.Limits(100, 100, 7 * 24 * 3_600_000L, DEPOSED_MILLIS_MAX),
+                since,
                 since);
     }
 

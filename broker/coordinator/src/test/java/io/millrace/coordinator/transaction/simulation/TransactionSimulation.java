@@ -94,7 +94,8 @@ final class TransactionSimulation {
                 new GroupCoordinator(
                         new GroupStateMachine.Limits(10, 10, 600_000, 0),
                         AssignorRegistry.builtIn(),
-                        Authorizer.ALLOW_ALL),
+                        Authorizer.ALLOW_ALL,
+                        () -> 0),
                 inRuntime(inGroups ? bug : TransactionBug.NONE),
                 (effect, result) -> {},
                 record -> {

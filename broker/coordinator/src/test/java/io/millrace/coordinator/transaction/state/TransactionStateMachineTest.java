@@ -604,6 +604,20 @@ class TransactionStateMachineTest {
     }
 
     @Test
+    void unusedIdsExpireAlthoughTheCoordinatorKeepsMoving() {
+        long wallMillis = 1_000 * EXPIRATION;
+        for (int round = 0; round < 400; round++) {
+            // The first clock is far ahead.
+            failOver(round == 0 ? 1_000 * wallMillis : wallMillis);
+            send(initCommand("id-" + round, TIMEOUT, Optional.empty(), 100 + round));
+            advance(EXPIRATION * 7 / 10);
+            wallMillis += EXPIRATION * 7 / 10;
+
+            assertThat(table.all().keySet()).contains("id-" + round).hasSizeLessThanOrEqualTo(2);
+        }
+    }
+
+    @Test
     void participantsAndIdsAreLimitedAndListedInPages() {
         open();
         add(0, B.plus(G));
