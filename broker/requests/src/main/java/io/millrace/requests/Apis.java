@@ -4,6 +4,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.route.RouteCoordinatorClient;
 import io.millrace.coordinator.scheduler.SchedulerClient;
+import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
@@ -206,6 +207,7 @@ public record Apis(
                 timeouts,
                 live,
                 backend.tiering(),
+                new SchemaArchive(backend.schemas()),
                 new RecordDeletion(access, backend.topics(), backend.gateway(), timeouts));
         ClusterAdminApi clusterAdmin = new ClusterAdminApi(
                 access,

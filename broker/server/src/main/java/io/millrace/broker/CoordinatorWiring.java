@@ -19,6 +19,7 @@ import io.millrace.coordinator.scheduler.SchedulerCoordinator;
 import io.millrace.coordinator.scheduler.SchedulerEffects;
 import io.millrace.coordinator.scheduler.state.SchedulerClock;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.coordinator.schema.SchemaCoordinator;
 import io.millrace.coordinator.schema.SchemaCoordinatorClient;
 import io.millrace.coordinator.schema.SchemaResolver;
@@ -105,6 +106,7 @@ final class CoordinatorWiring {
         this.schemas =
                 new SchemaCoordinatorClient(metadata, node.metadataReader::read, node.gateway, node.controllerClient);
         this.schemaResolver = new SchemaResolver(schemas);
+        node.tiering.connect(new SchemaArchive(schemas));
         this.routes = newRouteCoordinator();
         List<CoordinatorType<?, ?, ?>> types = List.of(
                 newGroupCoordinator(),
@@ -135,7 +137,7 @@ final class CoordinatorWiring {
         return new CoordinatorSettings(
                 node.metadata,
                 NodeWiring::monotonicMillis,
-                System::currentTimeMillis,
+                node.clocks::agreedMillis,
                 CoordinatorSettings.Limits.withCheckpointBytes(Math.min(
                         LocalReplicaHost.GROUPS_SEGMENT_BYTES, settings.log().segmentBytes())),
                 resources.metrics.capacities(),
@@ -154,7 +156,10 @@ final class CoordinatorWiring {
 
     private GroupCoordinator newGroupCoordinator() {
         return new GroupCoordinator(
-                groupLimits(), AssignorRegistry.discover(), node.authorizer(node.metadata::current));
+                groupLimits(),
+                AssignorRegistry.discover(),
+                node.authorizer(node.metadata::current),
+                node.clocks::agreedMillis);
     }
 
     private TransactionCoordinator newTransactionCoordinator() {
@@ -163,7 +168,7 @@ final class CoordinatorWiring {
                 TransactionStateMachine.Limits.withIdExpiration(
                         settings.transactions().idExpiration().toMillis()),
                 settings.brokerId(),
-                System::currentTimeMillis,
+                node.clocks::agreedMillis,
                 meters::recordEnded);
         coordinator.connect(new MarkerWriter(metadata, node.gateway, groups, node.clocks::latestMillis));
         meters.registerGauges(coordinator::inProgress, () -> coordinator.oldestAgeMillis(NodeWiring.monotonicMillis()));

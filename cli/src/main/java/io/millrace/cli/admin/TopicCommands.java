@@ -276,7 +276,8 @@ public final class TopicCommands implements Runnable {
                     "LOCAL BYTES",
                     "REMOTE BYTES",
                     "PENDING BYTES",
-                    "UPLOAD LAG");
+                    "UPLOAD LAG",
+                    "NOT COPIED");
             for (PartitionDescription partition : topic.partitions()) {
                 partition
                         .remote()
@@ -287,7 +288,8 @@ public final class TopicCommands implements Runnable {
                                 orPlaceholder(partition.sizeBytes()),
                                 remote.sizeBytes(),
                                 remote.pendingBytes(),
-                                remote.uploadLagMillis() / 1_000 + " s"));
+                                remote.uploadLagMillis() / 1_000 + " s",
+                                remote.uncopiedOffsets()));
             }
             return table;
         }

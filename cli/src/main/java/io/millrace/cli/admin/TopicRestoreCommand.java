@@ -1,5 +1,6 @@
 package io.millrace.cli.admin;
 
+import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Table;
@@ -9,7 +10,9 @@ import io.millrace.client.admin.RestoredTopic;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicRestore;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -18,7 +21,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "restore",
         mixinStandardHelpOptions = true,
-        description = "Attach a tiered topic of another cluster at its original offsets, without copying its records.")
+        description = "Copy a tiered topic of another cluster, with its offsets and schemas. It can be used at once.")
 final class TopicRestoreCommand extends ClientCommand {
     @Parameters(
             arity = "0..1",
@@ -48,6 +51,9 @@ final class TopicRestoreCommand extends ClientCommand {
             description = "Replace a setting of the original topic. Can be repeated.")
     private Map<String, String> settings = new LinkedHashMap<>();
 
+    @Option(names = "--no-wait", description = "Do not wait until the objects are copied and verified.")
+    private boolean noWait;
+
     TopicRestoreCommand(Console console) {
         super(console);
     }
@@ -57,6 +63,11 @@ final class TopicRestoreCommand extends ClientCommand {
         RestoredTopic restored =
                 client.admin().restoreTopic(new TopicRestore(from, topic, name, replicationFactor, settings));
         TopicDescription created = TopicCommands.awaitLeaders(this, client, restored.topic());
+        if (noWait) {
+            console.warn(List.of("the source can delete records until they are copied; see 'millrace topic describe'"));
+        } else {
+            awaitCopy(client, created.name(), restored);
+        }
         Table table = new Table("PARTITION", "EARLIEST", "LATEST");
         for (int number = 0; number < restored.partitions().size(); number++) {
             RestoredTopic.Offsets offsets = restored.partitions().get(number);
@@ -65,5 +76,42 @@ final class TopicRestoreCommand extends ClientCommand {
         console.print("restored " + created.name() + " from " + restored.sourceUrl() + "\n" + table);
         console.warn(restored.warnings());
         console.warn(created.warnings());
+    }
+
+    /** Fails if the copy makes no progress for the timeout. */
+    private void awaitCopy(MillraceClient client, String created, RestoredTopic restored) {
+        long least = Long.MAX_VALUE;
+        long progressNanos = System.nanoTime();
+        long reportedNanos = progressNanos;
+        while (true) {
+            long left = 0;
+            String problem = "a partition has no leader";
+            for (TopicDescription.PartitionDescription partition :
+                    client.admin().describeTopic(created).partitions()) {
+                var remote = partition.remote().orElse(null);
+                int number = partition.partition();
+                long all = number < restored.partitions().size()
+                        ? restored.partitions().get(number).endOffset()
+                        : 0;
+                // A leader reports no uploaded offsets until it has attached the source.
+                left += remote == null || remote.uploadedEndOffset() < all ? all : remote.uncopiedOffsets();
+                problem = remote == null ? problem : remote.problem().orElse(problem);
+            }
+            long nowNanos = System.nanoTime();
+            if (left == 0) {
+                return;
+            } else if (left < least) {
+                least = left;
+                progressNanos = nowNanos;
+            } else if (nowNanos - progressNanos > timeout().toNanos()) {
+                throw new CliException(created + " exists, but " + left + " offsets are not copied: " + problem
+                        + ". The brokers keep trying");
+            }
+            if (nowNanos - reportedNanos > TimeUnit.SECONDS.toNanos(5)) {
+                reportedNanos = nowNanos;
+                console.err().println("millrace: copying; " + left + " offsets are left");
+            }
+            pause("interrupted; the topic exists, and the copy continues in the background");
+        }
     }
 }

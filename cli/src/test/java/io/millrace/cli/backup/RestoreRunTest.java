@@ -17,7 +17,7 @@ class RestoreRunTest {
     }
 
     private static long sizeWith1000RemoteBytes(OptionalLong localBytes) {
-        var remote = new TopicDescription.RemoteLogDescription(5, 5, 1_000, 0, 0, Optional.empty());
+        var remote = new TopicDescription.RemoteLogDescription(5, 5, 1_000, 0, 0, 0, Optional.empty());
         OptionalLong none = OptionalLong.empty();
         return RestoreRun.sizeBytesMax(new TopicDescription.PartitionDescription(
                 0, List.of(1), OptionalInt.of(1), 1, none, none, localBytes, List.of(1), Optional.of(remote)));

@@ -1,24 +1,35 @@
 package io.millrace.tiering;
 
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Iterables;
 import io.millrace.objectstore.MissingObjectException;
 import io.millrace.objectstore.ObjectStore;
+import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatches;
 import io.millrace.raft.model.Invariant;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,15 +68,35 @@ public final class Archiver {
     private final ObjectStore store;
     private final RemoteReader reader;
     private final int pageRefs;
+    private final Supplier<RecordSchemas> schemas;
+    /** The keys of schemas and markers that are known to exist, which saves requests. */
+    private final Set<String> written = recentKeys();
+    /** The keys of the manifests that must be rebuilt. */
+    private final Set<String> damaged = recentKeys();
+    /** The directories in which a repair has recently failed. */
+    private final Set<String> unrepairable = recentKeys();
 
     public Archiver(ObjectStore store, RemoteReader reader, int pageRefs) {
+        this(store, reader, pageRefs, () -> RecordSchemas.NONE);
+    }
+
+    public Archiver(ObjectStore store, RemoteReader reader, int pageRefs, Supplier<RecordSchemas> schemas) {
+        this.schemas = schemas;
         this.store = store;
         this.reader = reader;
         this.pageRefs = pageRefs;
     }
 
+    private static Set<String> recentKeys() {
+        return Collections.newSetFromMap(CacheBuilder.newBuilder()
+                .maximumSize(10_000)
+                .expireAfterWrite(Duration.ofMinutes(10))
+                .<String, Boolean>build()
+                .asMap());
+    }
+
     /**
-     * Applies retention, uploads at most one data object, and writes the next manifest. It deletes nothing. See
+     * Applies retention, copies at most one restored data object, uploads at most one, and writes the next manifest. It deletes nothing. See
      * {@link RemoteLog#prepare}.
      *
      * <p>The new index and the new manifest are read back from the store, so that the leader never commits a pointer to
@@ -78,8 +109,9 @@ public final class Archiver {
         // If all uploaded records are deleted, the round starts from an empty manifest without reading the old one.
         // An operator can therefore recover from a damaged manifest by deleting its records.
         boolean discardsAll = base != null && round.logStartOffset() >= base.endOffset();
-        RemoteManifest previous =
-                base == null ? initial(partition) : discardsAll ? empty(partition) : committed(partition, base);
+        RemoteManifest previous = base == null
+                ? initial(partition)
+                : discardsAll ? empty(partition) : committedOrRebuilt(partition, base, round.generation());
         ManifestEditor editor = new ManifestEditor(reader, previous);
         editor.applyRetention(round);
         editor.copyInheritedPages(store, directory, round.generation());
@@ -88,9 +120,15 @@ public final class Archiver {
         if (base == null && editor.damage().isPresent() && initial(partition).startOffset() > previous.startOffset()) {
             throw new IOException("the retention of the source topic has deleted a page during the restore");
         }
+        long restoredEnd = base == null ? previous.endOffset() : base.restoredEndOffset();
+        if (base != null) {
+            copyOldestRestoredObject(partition, round, editor, restoredEnd);
+        }
         if (base != null && editor.endOffset() < round.uploadEndOffset()) {
             DataObjectWriter writer = new DataObjectWriter(editor.endOffset(), round.objectBytes());
-            writer.fill(local, round.uploadEndOffset());
+            NavigableSet<Integer> schemaIds = new TreeSet<>();
+            writer.fill(local, round.uploadEndOffset(), batch -> schemas.get().collectIds(batch, schemaIds));
+            uploadSchemas(partition, schemaIds);
             ObjectRef object = writer.upload(store, directory, round.generation());
             var unused = reader.index(object);
             editor.append(object);
@@ -99,14 +137,14 @@ public final class Archiver {
         String key = ObjectKeys.manifest(directory, round.generation());
         byte[] bytes = JsonFormat.encode(editor.build(partition.topic()));
         store.put(key, bytes, bytes.length);
-        RemoteManifest written = reader.manifest(key);
-        Optional<ObjectRef> first = written.objects().stream().findFirst();
+        RemoteManifest stored = reader.manifest(key);
+        Optional<ObjectRef> first = stored.objects().stream().findFirst();
         ManifestPointer pointer = new ManifestPointer(
                 round.generation(),
-                written.startOffset(),
-                written.endOffset(),
-                base == null ? previous.endOffset() : base.restoredEndOffset(),
-                written.sizeBytes(),
+                stored.startOffset(),
+                stored.endOffset(),
+                restoredEnd,
+                stored.sizeBytes(),
                 first.map(ObjectRef::sizeBytes).orElse(0L),
                 first.map(ObjectRef::maxTimestampMillis).orElse(0L),
                 key);
@@ -115,9 +153,158 @@ public final class Archiver {
                         Stream.ofNullable(base).map(ManifestPointer::key), editor.garbage().stream())
                 .filter(unneeded -> unneeded.startsWith(directory))
                 .toList();
-        boolean leavesOrphans = editor.needsSweep() || (discardsAll && base != null && base.sizeBytes() > 0);
-        checkInvariants(base, pointer, written, garbage);
-        return new RemoteLog.Prepared(pointer, garbage, round.sweep() || leavesOrphans, editor.damage());
+        boolean leavesOrphans = editor.needsSweep()
+                || (base != null && damaged.remove(base.key()))
+                || (discardsAll && base != null && base.sizeBytes() > 0);
+        checkInvariants(base, pointer, stored, garbage);
+        long uncopied = restoredEnd - firstUncopiedOffset(partition, stored, restoredEnd);
+        return new RemoteLog.Prepared(pointer, garbage, round.sweep() || leavesOrphans, editor.damage(), uncopied);
+    }
+
+    /** The schemas precede their records, so that a restore never finds an id without its schema. */
+    private void uploadSchemas(RemotePartition partition, Set<Integer> ids) throws IOException {
+        String directory = partition.topicDirectory() + ObjectKeys.SCHEMAS;
+        ids.removeIf(id -> written.contains(directory + id));
+        if (!ids.isEmpty()) {
+            for (var schema :
+                    schemas.get().export(partition.topic().name(), ids).entrySet()) {
+                put(directory + schema.getKey(), JsonFormat.encode(schema.getValue()));
+                written.add(directory + schema.getKey());
+            }
+        }
+    }
+
+    private void put(String key, byte[] bytes) throws IOException {
+        store.put(key, bytes, bytes.length);
+    }
+
+    /**
+     * Returns the first restored offset that is in another directory, or {@code restoredEnd}. Objects are copied in order,
+     * so a binary search finds it. A damaged page counts as not copied.
+     */
+    private long firstUncopiedOffset(RemotePartition partition, RemoteManifest manifest, long restoredEnd)
+            throws IOException {
+        long low = manifest.startOffset();
+        long high = restoredEnd;
+        for (long probe = high - 1; low < high; probe = (low + high) >>> 1) {
+            try {
+                ObjectRef object = Iterables.getLast(reader.pathTo(manifest, probe));
+                if (object.key().startsWith(partition.directory())) {
+                    low = object.endOffset();
+                } else {
+                    high = Math.max(low, object.baseOffset());
+                }
+            } catch (DamagedObjectException e) {
+                high = probe;
+            }
+        }
+        return high;
+    }
+
+    /**
+     * Copies the oldest object first, because the retention of a running source deletes that one next. A missing object
+     * is skipped only if its owner has let it expire. Otherwise the copy stops, because the object may come back.
+     */
+    private void copyOldestRestoredObject(
+            RemotePartition partition, UploadRound round, ManifestEditor editor, long restoredEnd) throws IOException {
+        RemoteManifest current = editor.build(partition.topic());
+        long offset = firstUncopiedOffset(partition, current, restoredEnd);
+        if (offset == restoredEnd) {
+            return;
+        }
+        try {
+            ObjectRef object = Iterables.getLast(reader.pathTo(current, offset));
+            ObjectRef copy = object.withKey(ObjectKeys.range(
+                    partition.directory(),
+                    ObjectKeys.DATA,
+                    object.baseOffset(),
+                    object.endOffset(),
+                    round.generation()));
+            try {
+                put(copy.key(), downloadWithSchemas(partition, object));
+            } catch (MissingObjectException e) {
+                var missing = new DamagedObjectException(store.urlOf(object.key()), "is missing");
+                String owner = object.key().substring(0, object.key().lastIndexOf(ObjectKeys.DATA));
+                reader.latestManifest(owner)
+                        .filter(latest -> latest.startOffset() >= object.endOffset())
+                        .orElseThrow(() -> missing);
+                LOG.error("The source of a restored topic has deleted {} before it was copied", missing.url());
+                if (offset == current.startOffset()) {
+                    editor.startAt(object.endOffset());
+                    editor.applyRetention(round);
+                    return;
+                }
+                editor.onDamage(missing); // A log has no gaps, so reads of this range report the missing copy.
+            }
+            editor.replace(copy, store, partition.directory(), round.generation());
+        } catch (DamagedObjectException e) {
+            editor.onDamage(e);
+        }
+    }
+
+    private byte[] downloadWithSchemas(RemotePartition partition, ObjectRef object) throws IOException {
+        byte[] bytes = store.get(object.key(), 0, Math.toIntExact(object.sizeBytes()));
+        int indexAt = bytes.length - object.indexBytes();
+        if (bytes.length != object.sizeBytes()
+                || Block.checksum(bytes, indexAt, object.indexBytes()) != object.checksum()) {
+            throw new DamagedObjectException(store.urlOf(object.key()), "is corrupt: wrong checksum of its index");
+        }
+        NavigableSet<Integer> schemaIds = new TreeSet<>();
+        for (Block block : Block.parseIndex(Arrays.copyOfRange(bytes, indexAt, bytes.length), object)) {
+            if (Block.checksum(bytes, block.position(), block.sizeBytes()) != block.checksum()) {
+                throw new DamagedObjectException(store.urlOf(object.key()), "is corrupt: wrong checksum of a block");
+            }
+            RecordBatches.iterate(Bytes.wrap(bytes, block.position(), block.batchBytes()))
+                    .forEach(batch -> schemas.get().collectIds(batch, schemaIds));
+        }
+        uploadSchemas(partition, schemaIds);
+        return bytes;
+    }
+
+    /**
+     * Notes damage that the next round can repair, which is that of the partition's own manifest or pages.
+     *
+     * @return whether it is such damage
+     */
+    boolean onDamage(RemotePartition partition, ManifestPointer pointer, DamagedObjectException damage) {
+        boolean isRepairable = Stream.of(ObjectKeys.MANIFESTS, ObjectKeys.PAGES)
+                .anyMatch(kind -> damage.url().startsWith(store.urlOf(partition.directory() + kind)));
+        if (isRepairable && !unrepairable.contains(partition.directory())) {
+            damaged.add(pointer.key());
+        }
+        return damaged.contains(pointer.key());
+    }
+
+    boolean needsRepair(ManifestPointer pointer) {
+        return damaged.contains(pointer.key());
+    }
+
+    private RemoteManifest committedOrRebuilt(RemotePartition partition, ManifestPointer pointer, Generation generation)
+            throws IOException {
+        try {
+            if (!needsRepair(pointer)) {
+                return committed(partition, pointer);
+            }
+        } catch (DamagedObjectException e) {
+            if (!onDamage(partition, pointer, e)) {
+                throw e;
+            }
+        }
+        RemoteManifest flat =
+                ManifestRebuilder.rebuild(store, partition, pointer, generation).orElse(null);
+        if (flat == null) {
+            unrepairable.add(partition.directory());
+            damaged.remove(pointer.key());
+            return committed(partition, pointer);
+        }
+        LOG.warn("Rebuilding the damaged manifest {} from its data objects", store.urlOf(pointer.key()));
+        long start = flat.startOffset();
+        ManifestEditor editor = new ManifestEditor(reader, new RemoteManifest(flat.topic(), start, start, List.of()));
+        for (ObjectRef object : flat.objects()) {
+            editor.append(object);
+            editor.spill(pageRefs, store, partition.directory(), generation);
+        }
+        return editor.build(partition.topic());
     }
 
     /** Fails the round before its commit, which would let replicas and the store delete records. */
@@ -190,12 +377,37 @@ public final class Archiver {
         for (String key : committed.garbage()) {
             store.delete(key);
         }
+        if (partition.sourceDirectory().isPresent() && committed.uncopiedOffsets() == 0) {
+            releaseSource(partition);
+        }
+        committed.damage().ifPresent(damage -> onDamage(partition, committed.pointer(), damage));
         if (committed.needsSweep() && !sweep(partition, committed)) {
             return UploadScheduler.Outcome.PARTLY_SWEPT;
         } else if (committed.damage().isPresent()) {
             throw committed.damage().get();
         }
         return UploadScheduler.Outcome.COMPLETE;
+    }
+
+    /**
+     * Lets the source be deleted once all partitions have copied their objects. A topic that was restored from this one
+     * meanwhile may refer to the source's objects too.
+     */
+    private void releaseSource(RemotePartition partition) throws IOException {
+        String topic = partition.topicDirectory();
+        String marker = partition.directory() + ObjectKeys.COPIED;
+        if (!written.contains(marker) && StoreBrowser.exists(store, ObjectKeys.source(topic))) {
+            put(marker, new byte[0]);
+            boolean isComplete = true;
+            for (int number = partition.topic().partitions() - 1; number >= 0 && isComplete; number--) {
+                isComplete =
+                        StoreBrowser.exists(store, ObjectKeys.partitionDirectory(topic, number) + ObjectKeys.COPIED);
+            }
+            if (isComplete && !copiesBySource(ObjectKeys.clusterOf(topic)).containsKey(topic)) {
+                store.delete(ObjectKeys.source(topic));
+            }
+        }
+        written.add(marker);
     }
 
     /**
@@ -237,19 +449,30 @@ public final class Archiver {
     }
 
     /**
-     * Deletes the objects of a cluster's deleted topics. It keeps those of a topic from which another topic in the
-     * store was restored, because a restore does not copy the records.
+     * Deletes the objects of a cluster's deleted topics. It keeps those that a restored topic is still copying.
+     *
+     * <p>This marks a deletion and then looks for copies. A restore records its source and then looks for the mark, so at
+     * least one of them sees the other.
      *
      * @param isDeleted must return false for a topic that is newer than the caller's metadata. Such a topic is missing
      *     from that metadata, but has not been deleted.
      */
     public void collectDeletedTopics(String clusterId, Predicate<ObjectKeys.Topic> isDeleted) throws IOException {
         List<String> deleted = topicDirectories(clusterId + "/", isDeleted);
+        for (String directory : deleted) {
+            put(directory + ObjectKeys.DELETED, new byte[0]);
+        }
         Map<String, String> copies = deleted.isEmpty() ? Map.of() : copiesBySource(clusterId);
         for (String directory : deleted) {
             String copy = copies.get(directory);
             if (copy == null) {
-                store.forEachKey(directory, store::delete);
+                String mark = directory + ObjectKeys.DELETED;
+                store.forEachKey(directory, key -> {
+                    if (!key.equals(mark)) {
+                        store.delete(key);
+                    }
+                });
+                store.delete(mark);
             } else {
                 LOG.info(
                         "Keeping the objects of the deleted topic {}, because {} was restored from it",

@@ -8,6 +8,7 @@ import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
@@ -67,6 +68,28 @@ record Block(long endOffset, long maxTimestampMillis, int position, int batchByt
             throw new IllegalArgumentException("the index does not cover the object");
         }
         return blocks;
+    }
+
+    /**
+     * Returns the reference to a data object, given all of its bytes.
+     *
+     * @throws IllegalArgumentException if its index is corrupt
+     */
+    static ObjectRef describe(String key, long baseOffset, long endOffset, byte[] object) {
+        int last = object.length - ENTRY_BYTES;
+        ByteBuffer view = ByteBuffer.wrap(object);
+        int index = last < 0 ? -1 : view.getInt(last + 16) + view.getInt(last + 20) + view.getInt(last + 24);
+        if (index < 1 || index > last) {
+            throw new IllegalArgumentException("it does not end with an index");
+        }
+        int indexBytes = object.length - index;
+        int checksum = checksum(object, index, indexBytes);
+        ObjectRef undated = new ObjectRef(key, 0, baseOffset, endOffset, 0, object.length, indexBytes, checksum);
+        long millis = parseIndex(Arrays.copyOfRange(object, index, object.length), undated).stream()
+                .mapToLong(Block::maxTimestampMillis)
+                .max()
+                .orElseThrow();
+        return new ObjectRef(key, 0, baseOffset, endOffset, millis, object.length, indexBytes, checksum);
     }
 
     /**

@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * The builder of one data object in memory. It writes the {@link Block}s, followed by their index. Confined to one
@@ -42,13 +43,14 @@ final class DataObjectWriter {
      * Copies batches from the local log until the object is full or has reached {@code limitOffset}, which must be the
      * end of a batch.
      */
-    void fill(LocalBatches local, long limitOffset) throws IOException {
+    void fill(LocalBatches local, long limitOffset, Consumer<RecordBatch> onAdded) throws IOException {
         while (hasRoom(limitOffset)) {
             long before = endOffset;
             RemoteLog.Batches read = local.read(endOffset);
             for (RecordBatch batch : read.slice().batches()) {
                 if (hasRoom(limitOffset)) {
                     add(batch, read.isAborted().test(batch));
+                    onAdded.accept(batch);
                 }
             }
             if (endOffset <= before) {

@@ -45,8 +45,15 @@ final class ManifestEditor {
         while (!refs.isEmpty()) {
             ObjectRef first = refs.get(0);
             long bytesLeft = ObjectRef.sizeOf(refs) - first.sizeBytes() + round.localOnlyBytes();
+            long millis = first.level() > 0
+                    ? first.maxTimestampMillis()
+                    : round.future()
+                            .ageFrom(
+                                    first.maxTimestampMillis(),
+                                    Math.max(startOffset, first.baseOffset()) + 1,
+                                    round.nowMillis());
             if (first.endOffset() <= startOffset
-                    || round.retention().allowsDeleting(first.maxTimestampMillis(), bytesLeft, round.nowMillis())) {
+                    || round.retention().allowsDeleting(millis, bytesLeft, round.nowMillis())) {
                 garbage.add(refs.remove(0).key());
                 // A page can cover any number of objects. A later sweep finds them, which keeps this round short.
                 needsSweep |= first.level() > 0;
@@ -89,8 +96,7 @@ final class ManifestEditor {
     }
 
     /**
-     * Copies the pages that a restored or recovered partition has inherited into its own directory. Data objects are
-     * not copied.
+     * Copies the pages that a restored or recovered partition has inherited into its own directory.
      *
      * <p>The source partition may still be running. Its retention deletes a page as soon as it has expanded that page,
      * while most of the page's data objects still exist. Without a copy, this partition could no longer find them.
@@ -115,6 +121,41 @@ final class ManifestEditor {
                 siblings.set(i, writePage(children, store, directory, generation));
             }
         }
+    }
+
+    /** Replaces a data object with its copy, and the pages above it with new ones. */
+    void replace(ObjectRef copy, ObjectStore store, String directory, Generation generation) throws IOException {
+        replace(refs, copy, store, directory, generation);
+    }
+
+    private void replace(
+            List<ObjectRef> siblings, ObjectRef copy, ObjectStore store, String directory, Generation generation)
+            throws IOException {
+        for (int i = 0; i < siblings.size(); i++) {
+            ObjectRef ref = siblings.get(i);
+            if (ref.baseOffset() > copy.baseOffset() || ref.endOffset() < copy.endOffset()) {
+                continue;
+            } else if (ref.level() == 0) {
+                siblings.set(i, copy);
+            } else {
+                List<ObjectRef> children = new ArrayList<>(reader.children(ref));
+                replace(children, copy, store, directory, generation);
+                ObjectRef page = writePage(children, store, directory, generation);
+                siblings.set(i, page);
+                if (!page.key().equals(ref.key())) { // this round may have written the page before
+                    garbage.add(ref.key());
+                }
+            }
+        }
+    }
+
+    /** Makes the next {@link #applyRetention} remove the records before an offset. */
+    void startAt(long offset) {
+        startOffset = Math.max(startOffset, offset);
+    }
+
+    void onDamage(DamagedObjectException found) {
+        damage = Optional.of(found);
     }
 
     void append(ObjectRef object) {
@@ -164,7 +205,7 @@ final class ManifestEditor {
         return page;
     }
 
-    /** Returns the failure of a page that could not be expanded or copied. The manifest still refers to that page. */
+    /** Returns the failure of an object that could not be expanded or copied. The manifest still refers to it. */
     Optional<DamagedObjectException> damage() {
         return damage;
     }

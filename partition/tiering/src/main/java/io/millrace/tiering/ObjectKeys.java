@@ -16,13 +16,19 @@ public final class ObjectKeys {
     static final String MANIFESTS = "manifests/";
     static final String PAGES = "pages/";
     static final String DATA = "data/";
+    /** In a topic's directory, followed by an id. */
+    static final String SCHEMAS = "schemas/";
+    /** The empty object in a topic's directory that precedes the deletion of the others. */
+    static final String DELETED = "deleted";
+    /** The empty object in the directory of a restored partition that no longer needs its source. */
+    static final String COPIED = "copied";
 
     private static final Pattern NAME =
-            Pattern.compile("(?:manifests|pages|data)/(?:(\\d{19})-\\d{19}-)?(\\d{1,18})-(\\d{1,18})");
+            Pattern.compile("(?:manifests|pages|data)/(?:(\\d{19})-(\\d{19})-)?(\\d{1,18})-(\\d{1,18})");
     private static final Pattern TOPIC = Pattern.compile("[^/]+/([^/]+)/(\\d{1,18})-[0-9a-f-]{36}/");
 
-    /** The fields that are encoded in an object's key. The key of a manifest has no base offset. */
-    record Name(Generation generation, OptionalLong baseOffset) {}
+    /** The fields that are encoded in an object's key. The key of a manifest has no offsets. */
+    record Name(Generation generation, OptionalLong baseOffset, long endOffset) {}
 
     /** The topic of a directory. The id is unique within its cluster. */
     public record Topic(String name, long id) {}
@@ -90,7 +96,8 @@ public final class ObjectKeys {
         }
         String base = matcher.group(1);
         return Optional.of(new Name(
-                new Generation(Long.parseLong(matcher.group(2)), Long.parseLong(matcher.group(3))),
-                base == null ? OptionalLong.empty() : OptionalLong.of(Long.parseUnsignedLong(base))));
+                new Generation(Long.parseLong(matcher.group(3)), Long.parseLong(matcher.group(4))),
+                base == null ? OptionalLong.empty() : OptionalLong.of(Long.parseUnsignedLong(base)),
+                base == null ? 0 : Long.parseUnsignedLong(matcher.group(2))));
     }
 }

@@ -52,6 +52,10 @@ public record ObjectRef(
         }
     }
 
+    ObjectRef withKey(String other) {
+        return new ObjectRef(other, level, baseOffset, endOffset, maxTimestampMillis, sizeBytes, indexBytes, checksum);
+    }
+
     static long sizeOf(Collection<ObjectRef> refs) {
         return refs.stream().mapToLong(ObjectRef::sizeBytes).sum();
     }

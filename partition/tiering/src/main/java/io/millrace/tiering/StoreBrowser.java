@@ -1,16 +1,17 @@
 package io.millrace.tiering;
 
+import io.millrace.objectstore.MissingObjectException;
 import io.millrace.objectstore.ObjectStore;
-import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -28,6 +29,7 @@ public final class StoreBrowser {
 
     private static final int TOPIC_DEPTH = 3;
     private static final int PARTITIONS_MAX = 10_000;
+    private static final int SCHEMA_BYTES_MAX = 16 << 20;
     private static final int READ_THREADS = 16;
     private static final int CANDIDATES_SHOWN = 5;
     private static final Pattern DIRECTORY = Pattern.compile("((?!\\.\\.?/)[\\w.-]{1,255}/){0," + TOPIC_DEPTH + "}");
@@ -37,14 +39,9 @@ public final class StoreBrowser {
      *
      * @param firstObjectMillis the largest timestamp in the oldest data object, or {@code Long.MAX_VALUE} if there are
      *     no objects
-     * @param clusterIds the clusters in whose directories the data objects are stored
      */
     public record StoredPartition(
-            RemoteManifest.Topic topic,
-            long startOffset,
-            long endOffset,
-            long firstObjectMillis,
-            Set<String> clusterIds) {}
+            RemoteManifest.Topic topic, long startOffset, long endOffset, long firstObjectMillis) {}
 
     /** A topic in the store. The map has only the partitions that have a manifest, and is never empty. */
     public record StoredTopic(String directory, String url, NavigableMap<Integer, StoredPartition> partitions) {
@@ -143,12 +140,44 @@ public final class StoreBrowser {
             throw new IOException(foreign.size() + " topics match. Use the URL of one, such as: "
                     + foreign.stream().limit(CANDIDATES_SHOWN).map(store::urlOf).collect(Collectors.joining(" ")));
         }
-        StoredTopic source = readTopic(foreign.get(0));
-        if (source.partitions().values().stream().anyMatch(it -> it.clusterIds().contains(ownClusterId))) {
-            throw new IOException(source.url() + " refers to objects of this cluster, which deletes them with their"
-                    + " original topic. Copy the records with 'millrace mirror' or a backup instead");
+        checkNotDeleted(foreign.get(0));
+        return readTopic(foreign.get(0));
+    }
+
+    /**
+     * Checks that a topic is not being deleted, and still has a partition.
+     *
+     * @throws IOException if it is; the message is meant for the user
+     */
+    public void checkNotDeleted(String directory) throws IOException {
+        if (exists(store, directory + ObjectKeys.DELETED)
+                || store.directories(directory).isEmpty()) {
+            throw new IOException(store.urlOf(directory) + " was deleted by its cluster, and may be incomplete");
         }
-        return source;
+    }
+
+    /** Returns the results of {@link RecordSchemas#export} for a topic, in the order of their ids. */
+    public Collection<byte[]> schemasOf(String directory) throws IOException {
+        Map<Integer, byte[]> schemas = new TreeMap<>();
+        store.forEachKey(directory + ObjectKeys.SCHEMAS, key -> {
+            try {
+                schemas.put(
+                        Integer.valueOf(key.substring(key.lastIndexOf('/') + 1)),
+                        JsonFormat.decode(store.get(key, 0, SCHEMA_BYTES_MAX), byte[].class));
+            } catch (IllegalArgumentException e) {
+                throw new IOException("the schema " + store.urlOf(key) + " is corrupt: " + e.getMessage(), e);
+            }
+        });
+        return schemas.values();
+    }
+
+    static boolean exists(ObjectStore store, String key) throws IOException {
+        try {
+            store.get(key, 0, 1);
+            return true;
+        } catch (MissingObjectException e) {
+            return false;
+        }
     }
 
     private static long depthOf(String directory) {
@@ -191,41 +220,9 @@ public final class StoreBrowser {
         return new StoredTopic(directory, store.urlOf(directory), partitions);
     }
 
-    private StoredPartition summarize(RemoteManifest manifest) throws IOException {
+    private static StoredPartition summarize(RemoteManifest manifest) {
         List<ObjectRef> objects = manifest.objects();
         long millis = objects.isEmpty() ? Long.MAX_VALUE : objects.get(0).maxTimestampMillis();
-        Set<String> owners = new TreeSet<>();
-        addOwners(objects, owners);
-        return new StoredPartition(manifest.topic(), manifest.startOffset(), manifest.endOffset(), millis, owners);
-    }
-
-    /**
-     * Adds the clusters in whose directories the data objects are stored. Each cluster has written one contiguous range
-     * of offsets. If the first and the last object of a range belong to the same cluster, so do all objects in between,
-     * and their pages need not be read.
-     */
-    private void addOwners(List<ObjectRef> refs, Set<String> owners) throws IOException {
-        if (refs.isEmpty()) {
-            return;
-        }
-        String first = ownerAtEdge(refs, true);
-        if (first.equals(ownerAtEdge(refs, false))) {
-            owners.add(first);
-        } else if (refs.size() == 1) {
-            addOwners(reader.children(refs.get(0)), owners);
-        } else {
-            addOwners(refs.subList(0, refs.size() / 2), owners);
-            addOwners(refs.subList(refs.size() / 2, refs.size()), owners);
-        }
-    }
-
-    private String ownerAtEdge(List<ObjectRef> refs, boolean first) throws IOException {
-        ObjectRef ref = refs.get(first ? 0 : refs.size() - 1);
-        try {
-            return ref.level() == 0 ? ObjectKeys.clusterOf(ref.key()) : ownerAtEdge(reader.children(ref), first);
-        } catch (DamagedObjectException e) {
-            // Use the owner of the damaged page, so that the other records can still be restored.
-            return ObjectKeys.clusterOf(ref.key());
-        }
+        return new StoredPartition(manifest.topic(), manifest.startOffset(), manifest.endOffset(), millis);
     }
 }

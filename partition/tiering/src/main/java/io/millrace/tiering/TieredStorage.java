@@ -3,6 +3,7 @@ package io.millrace.tiering;
 import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.api.RemoteStatus;
+import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
@@ -31,6 +32,7 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,9 +68,14 @@ public final class TieredStorage implements Closeable {
 
     /** Takes ownership of the store. No thread starts before it is needed. */
     public TieredStorage(ObjectStore store, Settings settings) {
+        this(store, settings, () -> RecordSchemas.NONE);
+    }
+
+    /** @param schemas supplies the schemas that are uploaded with the records */
+    public TieredStorage(ObjectStore store, Settings settings, Supplier<RecordSchemas> schemas) {
         this.store = store;
         this.reader = new RemoteReader(store, settings.cacheBytes());
-        this.archiver = new Archiver(store, reader, Archiver.PAGE_REFS);
+        this.archiver = new Archiver(store, reader, Archiver.PAGE_REFS, schemas);
         this.readAhead = new ReadAhead(reader, prefetches, settings.cacheBytes());
         this.reads = new ReadPool(store.urlOf(""), settings.readTimeout(), timer);
         this.uploads = pool("upload", settings.uploadThreads(), Integer.MAX_VALUE);
@@ -158,13 +165,29 @@ public final class TieredStorage implements Closeable {
             implements RemoteLog {
         @Override
         public CompletionStage<Batches> read(ManifestPointer pointer, long offset, int maxBytes) {
-            return storage.reads.submit(replica.topic(), () -> {
+            return submitRead(pointer, () -> {
                 RemoteManifest manifest = storage.archiver.committed(partition, pointer);
                 Batches batches = storage.reader.read(manifest, offset, maxBytes);
                 storage.readAhead.onRead(
                         partition.directory(), manifest, offset, batches.slice().nextOffset());
                 return offset < pointer.restoredEndOffset() ? withoutLeaderEpochs(batches) : batches;
             });
+        }
+
+        /** Damage that can be repaired fails like an outage, so that the client retries. */
+        private <T> CompletionStage<T> submitRead(ManifestPointer pointer, Callable<T> read) {
+            return storage.reads.submit(replica.topic(), () -> {
+                try {
+                    return read.call();
+                } catch (DamagedObjectException e) {
+                    throw storage.archiver.onDamage(partition, pointer, e) ? e.asRepairable() : e;
+                }
+            });
+        }
+
+        @Override
+        public boolean needsRepair(ManifestPointer manifest) {
+            return storage.archiver.needsRepair(manifest);
         }
 
         /**
@@ -183,8 +206,8 @@ public final class TieredStorage implements Closeable {
         @Override
         public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(
                 ManifestPointer pointer, long timestampMillis, long fromOffset, long toOffset) {
-            return storage.reads.submit(
-                    replica.topic(),
+            return submitRead(
+                    pointer,
                     () -> storage.reader.findTimestamp(
                             storage.archiver.committed(partition, pointer).objects(),
                             timestampMillis,

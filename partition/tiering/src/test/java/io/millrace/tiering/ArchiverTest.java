@@ -3,14 +3,18 @@ package io.millrace.tiering;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.remote.DamagedObjectException;
+import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
+import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.raft.model.Entry;
@@ -153,6 +157,97 @@ class ArchiverTest {
     }
 
     @Test
+    void copyNeedsNothingOfItsSourceAndReleasesIt() throws IOException {
+        var unused = upload(null, 0, 12);
+        RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+
+        ManifestPointer pointer = finishCopy(copy, restoreAndAppend(copy, 0));
+        archiver.collectDeletedTopics("old", topic -> true);
+
+        assertThat(store.keys("old/")).isEmpty();
+        assertReadable(reader.manifest(pointer.key()), 0, 12, 1);
+    }
+
+    @Test
+    void copyStartsAfterTheRecordsThatItsSourceDeletedFirst() throws IOException {
+        ManifestPointer source = upload(null, 0, 12);
+        RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+        ManifestPointer attached = restoreAndAppend(copy, 0);
+        var unused = upload(source, 2, 13);
+
+        assertReadable(reader.manifest(finishCopy(copy, attached).key()), 2, 12, 1);
+    }
+
+    @Test
+    void copyReportsAnObjectThatItsSourceShouldHave() throws IOException {
+        var unused = upload(null, 0, 4);
+        String lost = store.keys(PARTITION.directory() + ObjectKeys.DATA).get(2);
+        store.delete(lost);
+        RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+
+        assertThatThrownBy(() -> finishCopy(copy, restoreAndAppend(copy, 0)))
+                .hasMessageContaining(lost + " is missing");
+    }
+
+    @Test
+    void partlyDeletedSourceIsRefused() throws IOException {
+        var unused = upload(null, 0, 4);
+        store.faults = (request, key, effect) -> {
+            if (request == MemoryStore.Request.DELETE
+                    && store.keys(PARTITION.directory() + ObjectKeys.DATA).size() < 4) {
+                throw new IOException("the broker has stopped");
+            }
+            effect.run();
+        };
+        assertThatThrownBy(() -> archiver.collectDeletedTopics("old", topic -> true))
+                .hasMessageContaining("stopped");
+
+        assertThatThrownBy(() -> new StoreBrowser(store).findSource(store.urlOf("old"), "", "new"))
+                .hasMessageContaining("was deleted");
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {0, 5})
+    void damagedManifestIsRebuiltWithoutTheObjectsOfFailedRounds(long startOffset) throws IOException {
+        ManifestPointer pointer = upload(upload(null, 0, 11), startOffset, 12);
+        DataObjectWriter orphan = new DataObjectWriter(3, 1 << 20);
+        orphan.fill(Fixtures.endlessLog(2), 8, batch -> {});
+        var unused = orphan.upload(store, PARTITION.directory(), new Generation(0, 9));
+        store.bytesOf(pointer.key())[100] ^= 1;
+
+        ManifestPointer repaired = upload(pointer, startOffset, 13);
+
+        assertReadable(reader.manifest(repaired.key()), startOffset, 13, 1);
+        assertThat(store.keys(PARTITION.directory() + ObjectKeys.DATA)).hasSize((int) (13 - startOffset));
+    }
+
+    @Test
+    void objectWithATimestampInTheFutureExpiresByTheTimeAtWhichItWasFound() throws IOException {
+        long day = 86_400_000;
+        LocalBatches future = offset -> new RemoteLog.Batches(
+                LogSlice.of(Fixtures.at(offset, Fixtures.batch(Fixtures.PLAIN, 1_000 * day, "k", 1, 1))),
+                batch -> false);
+        ManifestPointer pointer = archiver.prepare(PARTITION, Fixtures.round(upload(null, 0, 0), 0, 1), future)
+                .pointer();
+        UploadScheduler scheduler = new UploadScheduler(2, 1, 0);
+        scheduler.setFutureTimestamps(new FutureTimestamps(1, 10 * day));
+        var log = new UploadScheduler.LogState(pointer, 0, 1, List.of());
+        var policy = new TieringPolicy(TieringSimulation.UNUSED_LOG, Retention.FOREVER, 0, 1, false, false);
+        Retention retention = new Retention(day, Retention.UNLIMITED);
+
+        assertThat(scheduler.next(log, policy, retention, 11 * day, 0)).isEmpty();
+        UploadRound round = scheduler.next(log, policy, retention, 12 * day, 0).orElseThrow();
+        assertThat(archiver.prepare(PARTITION, round, future).pointer().startOffset())
+                .isOne();
+    }
+
+    private ManifestPointer finishCopy(RemotePartition partition, ManifestPointer base) throws IOException {
+        var prepared = archiver.prepare(partition, Fixtures.round(base, 0, 0), Fixtures.endlessLog(1));
+        archiver.collect(partition, prepared);
+        return prepared.uncopiedOffsets() > 0 ? finishCopy(partition, prepared.pointer()) : prepared.pointer();
+    }
+
+    @Test
     void restoredTopicOutlivesThePagesOfItsSource() throws IOException {
         ManifestPointer source = upload(null, 0, 12);
         RemotePartition restored = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
@@ -161,7 +256,7 @@ class ArchiverTest {
 
         assertThat(store.keys(restored.directory() + ObjectKeys.DATA)).isEmpty();
         var next = archiver.prepare(restored, Fixtures.round(pointer, 2, 13), Fixtures.endlessLog(1));
-        archiver.collect(restored, new RemoteLog.Prepared(next.pointer(), List.of(), true, next.damage()));
+        archiver.collect(restored, new RemoteLog.Prepared(next.pointer(), List.of(), true, next.damage(), 0));
         assertReadable(reader.manifest(next.pointer().key()), 2, 13, 1);
     }
 
@@ -181,22 +276,6 @@ class ArchiverTest {
         store.keys(PARTITION.directory() + ObjectKeys.PAGES).forEach(store.objects::remove);
         var unused = new StoreBrowser(store).findSource(store.urlOf("old"), "", "new");
         assertThat(restoreAndAppend(restored, 1).endOffset()).isEqualTo(14);
-    }
-
-    @Test
-    void sourceThatRefersToTheOwnClusterIsRefused() throws IOException {
-        var unused = upload(null, 0, 3);
-        RemotePartition middle = Fixtures.partition("middle", 1, Optional.of(PARTITION.topicDirectory()));
-        unused = restoreAndAppend(middle, 1);
-        unused = restoreAndAppend(Fixtures.partition("last", 1, Optional.of(middle.topicDirectory())), 9);
-        StoreBrowser browser = new StoreBrowser(store);
-
-        for (String own : List.of("old", "middle")) {
-            assertThatThrownBy(() -> browser.findSource(store.urlOf("last"), "", own))
-                    .hasMessageContaining("refers to objects of this cluster");
-        }
-        assertThat(browser.findSource(store.urlOf("last"), "", "new").partitions())
-                .hasSize(1);
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.millrace.tiering;
 
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.partition.replica.remote.LocalBatches;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.UploadRound;
@@ -59,6 +60,16 @@ final class Fixtures {
     static UploadRound round(@Nullable ManifestPointer base, long startOffset, long endOffset) {
         Generation generation =
                 new Generation(1, base == null ? 1 : base.generation().sequence() + 1);
-        return new UploadRound(generation, base, startOffset, endOffset, 16 << 20, Retention.FOREVER, 0, 0, false);
+        return new UploadRound(
+                generation,
+                base,
+                startOffset,
+                endOffset,
+                16 << 20,
+                Retention.FOREVER,
+                FutureTimestamps.NONE,
+                0,
+                0,
+                false);
     }
 }

@@ -31,7 +31,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests of real replicas with the real {@link TieredStorage}. The record at offset n has the timestamp n seconds. */
 @Tag("slow")
@@ -121,8 +120,8 @@ class TieredPartitionTest {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void formerlyCompactedLogIsUploadedWithItsGaps(boolean crashes) throws IOException {
+    @CsvSource({"false, true", "true, true", "false, false"})
+    void formerlyCompactedLogIsUploadedWithItsGaps(boolean crashes, boolean isFollowed) throws IOException {
         TieredGroup group = untiered(1);
         group.actors.setCompaction(Optional.of(new CompactionPolicy(1_000, 0, Long.MAX_VALUE, 0)));
         group.write(Fixtures.PLAIN, "first", 1);
@@ -138,7 +137,9 @@ class TieredPartitionTest {
         });
         group.written.subList(1, 20).clear();
         group.actors.setCompaction(Optional.empty());
-        group.write(20);
+        if (isFollowed) {
+            group.write(20);
+        }
         group.localRetention = Retention.FOREVER;
         group.enabled = true;
         group.awaitUploaded(1);
@@ -151,10 +152,13 @@ class TieredPartitionTest {
             group.awaitLeader();
         }
         group.localRetention = TieredGroup.NOTHING;
-        group.awaitTiered(1);
-        group.actors.tellAll(new CompactionCheck(cleaner, group.nowMillis));
 
-        assertThat(group.disk(1).storage.list()).doesNotContain(CompactedLogStore.FILE);
+        group.await(() -> {
+            group.actors.tellAll(new CompactionCheck(cleaner, group.nowMillis));
+            assertThat(group.disk(1).storage.list()).doesNotContain(CompactedLogStore.FILE);
+        });
+        group.restart(1);
+        group.awaitLeader();
         assertThat(group.read(1, 0, COMMITTED)).isEqualTo(group.written);
         assertThat(group.read(1, 7, COMMITTED)).startsWith("20:plain");
         assertThat(group.offsetAt(7_000)).contains(20L);
@@ -208,22 +212,19 @@ class TieredPartitionTest {
         group.awaitTiered(1);
     }
 
-    @Test
-    void damagedPageIsReportedAndDoesNotStopUploads() {
+    @ParameterizedTest
+    @CsvSource({"pages/, 410", "manifests/, 20"})
+    void damagedManifestOrPageIsRebuilt(String kind, int records) {
         TieredGroup group = tiered(1);
-        group.write(410);
+        group.write(records);
         group.awaitTiered(1);
-        String page = group.keys(ObjectKeys.PAGES).get(0);
-        store.bytesOf(page)[100] ^= 1;
-        group.trim(20);
-        group.write(12);
-        group.awaitTiered(1);
-        group.await(() -> assertThat(group.remote(1).problem()).contains(page));
+        store.bytesOf(group.keys(kind).get(0))[100] ^= 1;
 
-        store.bytesOf(page)[100] ^= 1;
+        awaitRecords(group, 1, 0);
         group.write(12);
+        group.awaitTiered(1);
         group.await(() -> assertThat(group.remote(1).problem()).isNull());
-        awaitRecords(group, 1, 20);
+        awaitRecords(group, 1, 0);
     }
 
     @Test
@@ -316,12 +317,7 @@ class TieredPartitionTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "data/, 20, 0, 6, missing",
-        "data/, 20, 0, 6, corrupt",
-        "pages/, 410, 6, 390, missing",
-        "manifests/, 20, 0, 20, corrupt"
-    })
+    @CsvSource({"data/, 20, 0, 6, missing", "data/, 20, 0, 6, corrupt"})
     void damageIsNamedAndCanBeTrimmed(String kind, int records, long from, int to, String damage) {
         TieredGroup group = tiered(1);
         group.write(records);
@@ -396,6 +392,7 @@ class TieredPartitionTest {
         records.addAll(first.written);
         first.restart(first.follower());
         first.awaitTiered(1, 2, 3);
+        first.await(() -> assertThat(first.keys(ObjectKeys.COPIED)).hasSize(1));
         int keys = first.keys("").size() + 4; // The deposed leader adds three pages and a manifest.
         resume.complete(true);
         first.await(() -> assertThat(first.keys("")).hasSize(keys));

@@ -86,7 +86,7 @@ class TieringScaleTest {
         for (long offset = 0; offset < OBJECTS; offset++) {
             if (offset % SAMPLE_INTERVAL == 0) {
                 DataObjectWriter writer = new DataObjectWriter(offset, 1);
-                writer.fill(Fixtures.endlessLog(1), offset + 1);
+                writer.fill(Fixtures.endlessLog(1), offset + 1, batch -> {});
                 editor.append(writer.upload(store, directory, generation));
             } else {
                 String absent = ObjectKeys.range(directory, ObjectKeys.DATA, offset, offset + 1, generation);

@@ -111,7 +111,10 @@ public final class TieringSimulation {
     }
 
     private void check() {
-        TieringChecker.require(store.writtenTwice.isEmpty(), "a key was written twice", store.writtenTwice);
+        TieringChecker.require(
+                store.writtenTwice.stream().allMatch(key -> key.endsWith(ObjectKeys.DELETED)),
+                "a key was written twice",
+                store.writtenTwice);
         topic.checker.check(topic.replicas, nowMillis);
     }
 

@@ -87,8 +87,8 @@ class TieringSimulationTest {
             mutant(
                     "the collection of a deleted topic includes its successor",
                     Archiver.class,
-                    "store.forEachKey(directory, store::delete)",
-                    "store.forEachKey(directory.replaceAll(\"[^/]+/$\", \"\"), store::delete)"));
+                    "store.forEachKey(directory, key",
+                    "store.forEachKey(directory.replaceAll(\"[^/]+/$\", \"\"), key"));
 
     static final List<Named<Patch>> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
 

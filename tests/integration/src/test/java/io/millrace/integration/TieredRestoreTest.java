@@ -8,6 +8,7 @@ import io.millrace.broker.recovery.OfflineTools;
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.SchemaSource;
 import io.millrace.client.admin.TopicRestore;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -112,7 +113,6 @@ class TieredRestoreTest {
     void kafkaGroupReadsAndCommitsAcrossTheRestoredEnd() {
         assertThat(cli(target, "topic restore orders --as read --from " + store))
                 .containsPattern("0 +0 +5\\s+1 +0 +0")
-                .contains("its retention applies")
                 .doesNotContain("no manifest", "has failed");
         assertThat(to.admin().describeTopic("read").partitions().get(0).leaderTerm())
                 .isLessThan(
@@ -147,6 +147,42 @@ class TieredRestoreTest {
         Await.until(collectedLast + " is deleted", () -> Files.notExists(collectedLast));
 
         assertThat(to.reader("moved", 0).fetch(0).join().records()).hasSize(1);
+    }
+
+    @Test
+    void restoredTopicKeepsItsRecordsAndSchemasWhenItsSourceLosesThem() {
+        SchemaSource money = avro("{'type':'record','name':'Money','fields':[{'name':'cents','type':'long'}]}");
+        from.schemas().register("money", money);
+        SchemaSource payment = new SchemaSource(
+                SchemaSource.Type.AVRO,
+                avro("{'type':'record','name':'Payment','fields':[{'name':'amount','type':'Money'}]}")
+                        .text(),
+                List.of(new SchemaSource.Reference("Money", "money", 1)));
+        int id = from.schemas().register("payments-value", payment).id();
+        int taken = from.schemas().register("clashes-value", avro("'string'")).id();
+        for (var topic : Map.of("payments", id, "clashes", taken).entrySet()) {
+            from.admin().createTopic(topic.getKey(), 1, 1, TIERED);
+            try (Producer producer = from.newProducer()) {
+                byte[] value = {0, 0, 0, 0, topic.getValue().byteValue(), 10};
+                producer.sendSync(ProducerRecord.of(topic.getKey(), Bytes.wrap(value)));
+            }
+            awaitOnlyRemote(from, topic.getKey(), 1);
+        }
+
+        cli(target, "topic restore payments --from " + store);
+        cli(source, "topic trim payments --all");
+        Path data = Path.of(URI.create(urlOf(from, "payments") + "0/data"));
+        Await.until(data + " is deleted", () -> Files.notExists(data));
+        assertThat(to.schemas().register("logins-value", avro("'long'")).id()).isEqualTo(taken);
+
+        assertThat(cli(target, "consume payments --until-end")).contains("{\"amount\":{\"cents\":5}}");
+        assertThatThrownBy(() -> to.admin().restoreTopic(new TopicRestore(store, "clashes")))
+                .hasMessageContaining("need schema " + taken);
+        assertThat(to.admin().listTopics(false)).noneMatch(topic -> topic.name().equals("clashes"));
+    }
+
+    private static SchemaSource avro(String text) {
+        return new SchemaSource(SchemaSource.Type.AVRO, text.replace('\'', '"'), List.of());
     }
 
     @Test

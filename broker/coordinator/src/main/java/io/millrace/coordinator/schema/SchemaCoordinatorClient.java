@@ -61,6 +61,11 @@ public final class SchemaCoordinatorClient implements SchemaSource {
         this.gateway = gateway;
     }
 
+    /** Returns whether this broker knows of the internal topic, which the first registration creates. */
+    boolean exists() {
+        return topicIn(metadata.get()).isPresent();
+    }
+
     /** Returns the current time on the clock that deadlines use. */
     public long nowMillis() {
         return gateway.nowMillis();

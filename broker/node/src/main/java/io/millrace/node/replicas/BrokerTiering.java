@@ -19,12 +19,14 @@ import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.log.Retention;
 import io.millrace.tiering.ObjectKeys;
+import io.millrace.tiering.RecordSchemas;
 import io.millrace.tiering.RemoteManifest;
 import io.millrace.tiering.RemotePartition;
 import io.millrace.tiering.StoreBrowser;
 import io.millrace.tiering.TieredStorage;
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -82,6 +84,7 @@ public final class BrokerTiering implements AutoCloseable {
     private final StoreCheck check;
     private final Semaphore searches = new Semaphore(SEARCHES_MAX);
     private volatile @Nullable TieredStorage storage;
+    private final CompletableFuture<RecordSchemas> schemas = new CompletableFuture<>();
     private volatile Set<Long> tieredTopicIds = Set.of();
 
     // Confined to the caller of maintain.
@@ -106,6 +109,11 @@ public final class BrokerTiering implements AutoCloseable {
             throw new InvalidSettingsException(List.of("millrace.remote-storage.url: " + e.getMessage()));
         }
         this.check = new StoreCheck(store, settings.brokerId());
+    }
+
+    /** Supplies the access to the schema registry, which is created later. Uploads wait for it. */
+    public void connect(RecordSchemas registry) {
+        schemas.complete(registry);
     }
 
     private boolean hasStore() {
@@ -144,7 +152,8 @@ public final class BrokerTiering implements AutoCloseable {
             BrokerSettings.RemoteStorage remote = settings.remoteStorage();
             current = new TieredStorage(
                     store,
-                    new TieredStorage.Settings(remote.cacheBytes(), remote.uploadThreads(), remote.readTimeout()));
+                    new TieredStorage.Settings(remote.cacheBytes(), remote.uploadThreads(), remote.readTimeout()),
+                    schemas::join);
             storage = current;
         }
         return current;
@@ -240,6 +249,20 @@ public final class BrokerTiering implements AutoCloseable {
                 throw new RequestError.InvalidRequest("source_url", String.valueOf(e.getMessage())).asException();
             } finally {
                 searches.release();
+            }
+        });
+    }
+
+    /** Returns the schemas of a restore's source. Fails with an error for the client, also if it is being deleted. */
+    public CompletionStage<Collection<byte[]>> verifyRestoreSource(String directory) {
+        return storage().inBackground(() -> {
+            try {
+                StoreBrowser browser = new StoreBrowser(store);
+                Collection<byte[]> found = browser.schemasOf(directory);
+                browser.checkNotDeleted(directory);
+                return found;
+            } catch (IOException e) {
+                throw new RequestError.InvalidRequest("source_url", String.valueOf(e.getMessage())).asException();
             }
         });
     }

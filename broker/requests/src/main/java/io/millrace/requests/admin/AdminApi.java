@@ -3,9 +3,11 @@ package io.millrace.requests.admin;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.schema.SchemaArchive;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SecurityError;
 import io.millrace.node.error.TopicError;
@@ -50,6 +52,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -78,6 +81,7 @@ public final class AdminApi {
     private final LiveSettings settings;
     private final RecordDeletion recordDeletion;
     private final BrokerTiering tiering;
+    private final SchemaArchive schemas;
     private final TopicAutoCreator autoCreator;
     private final PartitionShares partitionShares = new PartitionShares();
 
@@ -90,8 +94,10 @@ public final class AdminApi {
             RequestTimeouts timeouts,
             LiveSettings settings,
             BrokerTiering tiering,
+            SchemaArchive schemas,
             RecordDeletion recordDeletion) {
         this.tiering = tiering;
+        this.schemas = schemas;
         this.recordDeletion = recordDeletion;
         this.autoCreator =
                 new TopicAutoCreator(access, () -> settings.get().autoCreateTopics(), this::createWithDefaults);
@@ -137,7 +143,8 @@ public final class AdminApi {
      * because it gives access to the records of any cluster in the store.
      *
      * <p>Fails like {@link #createTopic(CreateTopicRequest, boolean, RequestContext)}, with {@code INVALID_REQUEST} if
-     * the source is missing, ambiguous or unreadable, or with {@code OVERLOADED} if too many restores are in progress.
+     * the source is missing, ambiguous, unreadable or being deleted, with {@code SCHEMA_ERROR} if this cluster has other
+     * schemas under the ids of its records, or with {@code OVERLOADED} if too many restores are in progress.
      */
     public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, RequestContext context) {
         return access.asSuperUser(context, "restore-topic", AuditDetails.of(request), () -> {
@@ -147,21 +154,36 @@ public final class AdminApi {
                     .thenCompose(source -> {
                         RestorePlan plan = new RestorePlan(request, source);
                         CreateTopicRequest creation = plan.creation();
-                        return create(creation, creation.getSettingsMap(), false, context)
+                        return restoreSchemas(plan, context)
+                                .thenCompose(done -> create(creation, creation.getSettingsMap(), false, context))
                                 .thenApply(CreateTopicResponse::getTopic)
-                                .thenCompose(topic -> finishRestore(plan, topic));
+                                .thenCompose(topic -> finishRestore(plan, topic, context));
                     });
         });
     }
 
-    /** The caller may delete the source as soon as it has the response, even if no partition has a leader yet. */
-    private CompletionStage<RestoreTopicResponse> finishRestore(RestorePlan plan, Topic topic) {
+    private CompletionStage<?> restoreSchemas(RestorePlan plan, RequestContext context) {
+        return tiering.verifyRestoreSource(plan.source().directory())
+                .thenCompose(archived -> schemas.restore(archived, access.owner(context)));
+    }
+
+    /**
+     * The caller may delete the source as soon as it has the response, even if no partition has a leader yet. The source
+     * is checked again, because its cluster may have deleted it or uploaded more schemas. If that fails, so does the restore.
+     */
+    private CompletionStage<RestoreTopicResponse> finishRestore(RestorePlan plan, Topic topic, RequestContext context) {
         return tiering.recordSource(
                         topic.getName(),
                         topic.getId(),
                         UUID.fromString(topic.getUuid()),
                         plan.source().directory())
-                .thenApply(recorded -> plan.response(topic, recorded, System.currentTimeMillis()));
+                .thenCompose(recorded -> restoreSchemas(plan, context)
+                        .thenApply(done -> plan.response(topic, recorded, System.currentTimeMillis())))
+                .exceptionallyCompose(thrown -> controllerClient
+                        .delete(topic.getName(), TIMEOUT)
+                        .handle((done, ignored) -> {
+                            throw new CompletionException(ApiException.unwrap(thrown));
+                        }));
     }
 
     private CompletionStage<CreateTopicResponse> create(
@@ -497,6 +519,7 @@ public final class AdminApi {
                         .setUploadedEndOffset(remote.uploadedEndOffset())
                         .setSizeBytes(remote.remoteBytes())
                         .setPendingBytes(remote.pendingBytes())
+                        .setUncopiedOffsets(remote.uncopiedOffsets())
                         .setUploadLagMillis(remote.lagMillis())
                         .setProblem(Objects.requireNonNullElse(remote.problem(), ""));
             }

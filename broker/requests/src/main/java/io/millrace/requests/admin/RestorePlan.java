@@ -45,8 +45,6 @@ record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
                 offsets.setStartOffset(stored.startOffset()).setEndOffset(stored.endOffset());
             }
         }
-        response.addWarnings("the restored records stay in the directory of the source topic. While that topic runs,"
-                + " its retention applies to them too");
         if (!isSourceRecorded) {
             response.addWarnings(
                     "a write to the store has failed. Keep the source topic until the new one can be read");

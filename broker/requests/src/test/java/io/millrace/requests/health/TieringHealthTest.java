@@ -11,12 +11,12 @@ import org.junit.jupiter.api.Test;
 
 class TieringHealthTest {
     private static RemoteStatus lagging(int minutes) {
-        return new RemoteStatus(0, 0, 0, 100, minutes * 60_000L, null);
+        return new RemoteStatus(0, 0, 0, 100, minutes * 60_000L, 0, null);
     }
 
     @Test
     void uploadIsStalledIfItFailsOrIsOverdue() {
-        assertThat(TieringHealth.uploadProblem(new RemoteStatus(0, 0, 0, 0, 0, "denied"), Map.of()))
+        assertThat(TieringHealth.uploadProblem(new RemoteStatus(0, 0, 0, 0, 0, 0, "denied"), Map.of()))
                 .contains("denied");
         assertThat(TieringHealth.uploadProblem(lagging(6), Map.of())).isEmpty();
         assertThat(TieringHealth.uploadProblem(lagging(8), Map.of())).isPresent();

@@ -88,11 +88,15 @@ public interface Admin {
 
     /**
      * Creates a tiered topic from the objects that another cluster has uploaded to this cluster's object store. The
-     * records keep their offsets and are not copied. Only a super user may call this.
+     * records keep their offsets, and their schemas keep their ids. Only a super user may call this.
+     *
+     * <p>The topic can be used at once, and copies the objects in the background. The retention of a running source can
+     * delete records until every partition reports no uncopied offsets in {@link #describeTopic}.
      *
      * @param restore the source, and the changes for the new topic
      * @return the new topic and its offsets
-     * @throws MillraceException INVALID_REQUEST if the source is missing, ambiguous or unreadable, or an error of
+     * @throws MillraceException INVALID_REQUEST if the source is missing, ambiguous, unreadable or being deleted,
+     *     SCHEMA_ERROR if this cluster has other schemas under the same ids, or an error of
      *     {@link #createTopic(NewTopic)}
      */
     RestoredTopic restoreTopic(TopicRestore restore);

@@ -101,6 +101,7 @@ public record TopicDescription(
      * @param sizeBytes the size in the store; recent records can also be on disk
      * @param pendingBytes the estimated size of the records below the last stable offset that have not been uploaded
      * @param uploadLagMillis how long the oldest of those records has waited at the current leader
+     * @param uncopiedOffsets in a restored topic, the number of offsets that are not yet copied from its source
      * @param problem why the latest update of the remote log failed; empty if it succeeded
      */
     public record RemoteLogDescription(
@@ -109,5 +110,6 @@ public record TopicDescription(
             long sizeBytes,
             long pendingBytes,
             long uploadLagMillis,
+            long uncopiedOffsets,
             Optional<String> problem) {}
 }

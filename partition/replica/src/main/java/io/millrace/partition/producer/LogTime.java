@@ -16,6 +16,11 @@ public record LogTime(long millis, long expireBefore) {
     private static final int VERSION = 1;
     private static final int SIZE = 1 + 2 * 8;
 
+    /** Returns whether a time is so much earlier than the previous one that the clocks must have been corrected. */
+    public static boolean isCorrection(long millis, long previousMillis) {
+        return previousMillis > millis + 86_400_000;
+    }
+
     public byte[] toBytes() {
         ByteWriter to = new ByteWriter(SIZE);
         to.put(VERSION, 1);

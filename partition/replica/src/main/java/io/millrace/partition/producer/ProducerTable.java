@@ -168,12 +168,14 @@ public final class ProducerTable {
 
     /**
      * Applies an uncommitted log time entry. If a leader's clock is behind its predecessor's, the time does not go
-     * backward.
+     * backward, unless that is a {@linkplain LogTime#isCorrection correction}.
      */
     void onLogTime(long index, LogTime time) {
         marksUndos.add(new MarksUndo(index, marks));
         List<Mark> after = new ArrayList<>(marks);
-        after.add(new Mark(Math.max(time.millis(), timeMillis()), nextOrdinal));
+        boolean isCorrection = LogTime.isCorrection(time.millis(), timeMillis());
+        after.removeIf(mark -> isCorrection && mark.millis() > time.millis());
+        after.add(new Mark(isCorrection ? time.millis() : Math.max(time.millis(), timeMillis()), nextOrdinal));
         while (after.size() > 1 && after.get(1).millis() <= time.expireBefore()) {
             after.remove(0);
         }

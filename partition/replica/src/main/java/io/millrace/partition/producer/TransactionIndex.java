@@ -196,7 +196,8 @@ public final class TransactionIndex {
     }
 
     private void expire(LogTime time) {
-        timeMillis = Math.max(timeMillis, time.millis());
+        timeMillis =
+                LogTime.isCorrection(time.millis(), timeMillis) ? time.millis() : Math.max(timeMillis, time.millis());
         long before = time.expireBefore() - (time.millis() - time.expireBefore()) - EXPIRY_MARGIN_MILLIS;
         committed.values().removeIf(state -> !state.isOpen() && state.millis() < before);
     }

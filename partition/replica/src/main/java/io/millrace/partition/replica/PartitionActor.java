@@ -260,6 +260,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
+                .onMessage(RetentionEnforcer.Completed.class, withLatestSpec(done -> done.handler()
+                        .run()))
                 .onMessage(CompactionCheck.class, withLatestSpec(compaction::onCheck))
                 .onMessage(FrequentCheck.class, withLatestSpec(this::onFrequentCheck))
                 .onMessage(TieringCheck.class, withLatestSpec(tiering::onCheck))

@@ -7,6 +7,7 @@ import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.partition.replica.compaction.QuorumFlushTracker;
 import io.millrace.partition.replica.compaction.ReplicaCompaction;
 import io.millrace.partition.replica.fetch.ReadHandler;
@@ -71,6 +72,9 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     private @Nullable String problem;
     /** Whether a full disk is the only reason. */
     private boolean outOfSpace;
+
+    private FutureTimestamps futureTimestamps = FutureTimestamps.NONE;
+    private long evictedOffset;
 
     ReplicaState(
             ReplicaSpec spec,
@@ -270,6 +274,24 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         return !isStopped() && isOpen() && isLogStartOffsetKnown()
                 ? log().stableFiles(offsets().commitIndex())
                 : Optional.empty();
+    }
+
+    @Override
+    public FutureTimestamps futureTimestamps() {
+        return futureTimestamps;
+    }
+
+    void setFutureTimestamps(FutureTimestamps value) {
+        futureTimestamps = value;
+    }
+
+    @Override
+    public long evictedOffset() {
+        return evictedOffset;
+    }
+
+    void setEvictedOffset(long offset) {
+        evictedOffset = offset;
     }
 
     QuorumFlushTracker quorumFlush() {

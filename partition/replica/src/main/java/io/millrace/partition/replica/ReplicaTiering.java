@@ -21,6 +21,7 @@ import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.cache.ReplicaLog;
+import io.millrace.raft.log.segment.SegmentSummary;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
@@ -62,6 +63,11 @@ final class ReplicaTiering {
     private RemoteLog.@Nullable Prepared proposed;
     private @Nullable String problem;
     private long proposedGapEndOffset;
+    /** The result of the last round of a restored partition, or -1 before the first one. */
+    private long uncopiedOffsets = -1;
+
+    /** The commit index when the compacted log became due for eviction, or 0. */
+    private long evictionIndex;
 
     ReplicaTiering(
             ActorContext<ReplicaMessage> actor,
@@ -83,7 +89,7 @@ final class ReplicaTiering {
                             TieringCheck.class, actor.getSelf().narrow()));
         }
         if (scheduler != null) {
-            scheduler.onTopicChanged();
+            scheduler.requestRound();
         }
     }
 
@@ -105,11 +111,19 @@ final class ReplicaTiering {
         if (state.isServing() || (state.isEstablishedLeader() && state.isRestoring())) {
             if (scheduler == null) {
                 scheduler = new UploadScheduler(state.term(), state.lastStableOffset(), monotonicMillis());
+                if (uncopiedOffsets() > 0) {
+                    scheduler.requestRound();
+                }
             }
             UploadScheduler owner = scheduler;
             if (state.isRestoring() && state.manifest() != null) {
                 skipRestoredOffsets();
             } else if (round == null && isStoreShared) {
+                ManifestPointer manifest = state.manifest();
+                if (manifest != null && policy.log().needsRepair(manifest)) {
+                    owner.requestRound();
+                }
+                owner.setFutureTimestamps(state.futureTimestamps());
                 owner.next(logState(), policy, state.spec().retention(), nowMillis, monotonicMillis())
                         .ifPresent(next -> start(owner, next));
             }
@@ -125,7 +139,40 @@ final class ReplicaTiering {
             policy.lastDeletableIndex(files.log().segments(), files.stableIndex(), manifest, nowMillis, needsSpace)
                     .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
             state.transactions().ifPresent(index -> index.removeAbortedBefore(state.localStartOffset()));
+            long bytesLeft = files.log().segments().stream()
+                    .mapToLong(SegmentSummary::sizeBytes)
+                    .sum();
+            state.log()
+                    .compacted()
+                    .filter(file -> file.endOffset() <= manifest.endOffset()
+                            && (needsSpace
+                                    || file.spans().stream().allMatch(span -> policy.localRetention()
+                                            .allowsDeleting(span.maxTimestamp(), bytesLeft, nowMillis))))
+                    .ifPresent(file -> evictCompactedLog(file.endOffset()));
         }
+    }
+
+    /**
+     * A replica that gets a snapshot with neither the file nor a manifest pointer could take the records for deleted. The
+     * file therefore stays until the deletion of the current segment has produced a new snapshot.
+     */
+    private void evictCompactedLog(long endOffset) {
+        if (evictionIndex == 0) {
+            evictionIndex = state.commitIndex();
+            raft.tell(RaftCommand.RollSegment.INSTANCE);
+        } else if (state.log().firstIndex() > evictionIndex) {
+            state.setEvictedOffset(endOffset);
+        }
+    }
+
+    private long uncopiedOffsets() {
+        ManifestPointer manifest = state.manifest();
+        if (scheduler == null || manifest == null) {
+            return 0;
+        }
+        return uncopiedOffsets >= 0
+                ? uncopiedOffsets
+                : Math.max(0, manifest.restoredEndOffset() - manifest.startOffset());
     }
 
     /** Moves the end of the local log to the end of the restored records, with batches that have no records. */
@@ -193,6 +240,10 @@ final class ReplicaTiering {
         RemoteLog.Prepared prepared = proposed;
         if (owner != null && prepared != null && prepared.pointer().equals(state.manifest())) {
             proposed = null;
+            uncopiedOffsets = prepared.uncopiedOffsets();
+            if (uncopiedOffsets > 0 && prepared.damage().isEmpty()) {
+                owner.requestRound();
+            }
             actor.pipeToSelf(
                     state.remoteLog().orElseThrow().collect(prepared),
                     (outcome, failure) -> new StepEnded(
@@ -216,6 +267,7 @@ final class ReplicaTiering {
         proposed = null;
         problem = null;
         proposedGapEndOffset = 0;
+        uncopiedOffsets = -1;
     }
 
     /** Returns null unless the topic is tiered. The log must be open. */
@@ -231,6 +283,7 @@ final class ReplicaTiering {
                 manifest == null ? 0 : manifest.sizeBytes(),
                 log.pendingBytes(),
                 scheduler == null ? 0 : scheduler.updateLag(log, monotonicMillis()),
+                uncopiedOffsets(),
                 problem);
     }
 

@@ -3,6 +3,8 @@ package io.millrace.partition.replica;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.DeleteRecords;
 import io.millrace.partition.replica.api.PartitionControl;
@@ -11,16 +13,22 @@ import io.millrace.partition.replica.compaction.CleaningPlan;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.PrefixTruncation;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
+import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.SegmentSummary;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.runtime.RaftCommand;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords (decision 014).
@@ -35,6 +43,13 @@ final class RetentionEnforcer {
     /** A request that waits for the log start offset to reach {@code offset}. */
     private record PendingDeletion(long offset, DeleteRecords request) {}
 
+    /** The end of a read or write in the background. The replica's actor must run the handler. */
+    record Completed(Runnable handler) implements ReplicaMessage {}
+
+    private interface FileTask {
+        FutureTimestamps run(Storage storage) throws IOException;
+    }
+
     private final ActorContext<ReplicaMessage> actor;
     private final ReplicaState state;
     private final ActorRef<RaftCommand> raft;
@@ -48,6 +63,10 @@ final class RetentionEnforcer {
 
     /** The highest log start offset that this replica has proposed since it became the leader. */
     private long proposedOffset;
+
+    private boolean isReadingFirstTimestamp;
+    private boolean isUsingFile;
+    private boolean hasReadFile;
 
     RetentionEnforcer(
             ActorContext<ReplicaMessage> actor,
@@ -81,21 +100,87 @@ final class RetentionEnforcer {
             raft.tell(RaftCommand.ReportDroppedEntries.INSTANCE);
         }
         List<SegmentSummary> segments = state.log().segments();
+        // Read after the segments, so that no records are missed if segments were just replaced.
+        List<SegmentSummary> stored = state.log()
+                .compacted()
+                .map(file -> file.withSegments(segments, state.logStartOffset()))
+                .orElse(segments);
+        findFutureTimestamps(state.spec().retention().maxAgeMillis() < Retention.UNLIMITED ? stored : segments, check);
         if (decidesRetention()) {
-            // Read after the segments, so that no records are missed if segments were just replaced.
-            List<SegmentSummary> stored = state.log()
-                    .compacted()
-                    .map(file -> file.withSegments(segments, state.logStartOffset()))
-                    .orElse(segments);
             // Such a follower cannot receive a marker either, so it must not wait for a transaction to end.
             long offsetMax = state.isServing() ? state.lastStableOffset() : Long.MAX_VALUE;
             state.spec()
                     .retention()
-                    .lastDeletableIndex(stored, state.offsets().commitIndex(), check.nowMillis())
+                    .lastDeletableIndex(
+                            state.futureTimestamps().applyTo(stored, check.nowMillis()),
+                            state.offsets().commitIndex(),
+                            check.nowMillis())
                     .ifPresent(index -> expire(Math.min(offsetAfter(stored, index), offsetMax)));
         }
         rollIfDue(segments.get(segments.size() - 1), check.nowMillis());
         deleteSegments();
+    }
+
+    /** Keeps {@link ReplicaState#futureTimestamps} and its file up to date. Most replicas never touch that file. */
+    private void findFutureTimestamps(List<SegmentSummary> local, PartitionControl.ApplyRetention check) {
+        long nowMillis = check.nowMillis();
+        List<Long> ends = endsOfFutureTimestamps(local, nowMillis);
+        FutureTimestamps known = state.futureTimestamps();
+        FutureTimestamps next =
+                ends.isEmpty() ? FutureTimestamps.NONE : known.found(ends.get(0), ends.get(ends.size() - 1), nowMillis);
+        if (nowMillis <= 0 || isUsingFile || next.equals(known)) {
+            return;
+        }
+        boolean reads = !hasReadFile;
+        useFile(
+                storage -> {
+                    FutureTimestamps stored = reads && !ends.isEmpty()
+                            ? FutureTimestampsFile.read(storage).found(ends.get(0), next.endOffset(), nowMillis)
+                            : next;
+                    FutureTimestampsFile.write(storage, stored);
+                    return stored;
+                },
+                check);
+    }
+
+    /** The end of the first remote object is not known, but a value that reaches into the object covers all of it. */
+    private List<Long> endsOfFutureTimestamps(List<SegmentSummary> local, long nowMillis) {
+        ManifestPointer remote = state.manifest();
+        if (remote != null) {
+            return FutureTimestamps.isFarAhead(remote.firstObjectMillis(), nowMillis)
+                    ? List.of(remote.startOffset() + 1, remote.endOffset())
+                    : List.of();
+        }
+        return local.stream()
+                .filter(segment -> segment.nextOffset() > state.logStartOffset()
+                        && FutureTimestamps.isFarAhead(segment.maxTimestamp(), nowMillis))
+                .map(SegmentSummary::nextOffset)
+                .toList();
+    }
+
+    private void useFile(FileTask task, PartitionControl.ApplyRetention check) {
+        isUsingFile = true;
+        ReplicaId id = state.id();
+        actor.pipeToSelf(
+                CompletableFuture.supplyAsync(
+                        () -> {
+                            try {
+                                return task.run(disk.storageOf(id));
+                            } catch (IOException e) {
+                                throw new UncheckedIOException(e);
+                            }
+                        },
+                        producerState::runInChild),
+                (value, failure) -> new Completed(() -> {
+                    isUsingFile = false;
+                    if (failure != null) {
+                        actor.getLog().warn("{} cannot record the timestamps that are in the future", id, failure);
+                    } else {
+                        hasReadFile = true;
+                        state.setFutureTimestamps(value);
+                        applyRetention(check);
+                    }
+                }));
     }
 
     private boolean decidesRetention() {
@@ -222,11 +307,36 @@ final class RetentionEnforcer {
         long ageMillisMax = Math.min(
                 state.spec().segments().ageMillis(),
                 state.spec().compaction().map(CleaningPlan::halfOfMaxLag).orElse(Long.MAX_VALUE));
+        if (ageMillisMax < Long.MAX_VALUE && nowMillis > 0 && activeSegmentAge.isUnknown(active)) {
+            readFirstTimestamp(active, nowMillis);
+        }
         boolean isTooOld =
                 activeSegmentAge.update(active, nowMillis) >= ageMillisMax && disk.space() == DiskSpace.NORMAL;
         boolean hasRecords = active.nextOffset() > active.baseOffset();
         if (hasRecords && (isTooOld || active.nextOffset() <= state.logStartOffset())) {
             raft.tell(RaftCommand.RollSegment.INSTANCE);
         }
+    }
+
+    /** A failed read is repeated at the next check. */
+    private void readFirstTimestamp(SegmentSummary active, long nowMillis) {
+        if (isReadingFirstTimestamp || active.baseOffset() >= state.offsets().highWatermark()) {
+            return;
+        }
+        isReadingFirstTimestamp = true;
+        actor.pipeToSelf(
+                state.log()
+                        .readFromOffset(active.baseOffset(), state.commitIndex(), 1)
+                        .thenApply(entries -> LogSlice.from(entries, active.baseOffset(), 1)
+                                .batches()
+                                .get(0)
+                                .maxTimestampMillis()),
+                (millis, failure) -> new Completed(() -> {
+                    isReadingFirstTimestamp = false;
+                    if (failure == null) {
+                        activeSegmentAge.onFirstTimestamp(active, millis, nowMillis);
+                        applyRetention(new PartitionControl.ApplyRetention(nowMillis));
+                    }
+                }));
     }
 }

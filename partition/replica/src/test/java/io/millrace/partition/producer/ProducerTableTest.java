@@ -161,6 +161,18 @@ class ProducerTableTest {
     }
 
     @Example
+    void producersExpireAgainAfterAClockThatWasAhead() {
+        table.onLogTime(++index, new LogTime(1L << 50, 0));
+        append(batch(7, 0, 0, 3));
+        table.onLogTime(++index, new LogTime(100, 0));
+        assertThat(verdict(batch(7, 0, 3, 1))).isEqualTo(Accepted.ACCEPTED);
+
+        table.onLogTime(++index, new LogTime(201, 100));
+
+        assertThat(verdict(batch(7, 0, 3, 1))).isEqualTo(UnknownProducer.UNKNOWN_PRODUCER);
+    }
+
+    @Example
     void malformedBytesAreRejected() {
         append(batch(7, 0, 0, 3));
         append(batch(8, 0, 0, 3));

@@ -181,9 +181,14 @@ class DeleteRecordsTest {
             group.produce(leader, "x");
             group.produce(leader, "x".repeat(SMALL_SEGMENT));
             group.produce(leader, "x");
-            long segments = segmentFiles();
-            assertThat(segments).isGreaterThan(1);
+            long bySize = segmentFiles();
+            assertThat(bySize).isGreaterThan(1);
 
+            // The first segment that a replica finds is as old as its first record. Later ones age from a check.
+            group.replica(1).tell(new PartitionControl.ApplyRetention(2_000_000));
+            long segments = bySize + 1;
+            Await.untilAsserted(() -> assertThat(segmentFiles()).isEqualTo(segments));
+            group.produce(leader, "x");
             group.replica(1).tell(new PartitionControl.ApplyRetention(2_000_000));
             group.replica(1).tell(new PartitionControl.ApplyRetention(2_059_999));
             group.status(1);

@@ -11,4 +11,9 @@ package io.millrace.raft.log.segment;
  * @param maxTimestamp the largest record timestamp in milliseconds, or {@link OffsetReader#NO_TIMESTAMP}
  */
 public record SegmentSummary(
-        long firstIndex, long lastIndex, long baseOffset, long nextOffset, long sizeBytes, long maxTimestamp) {}
+        long firstIndex, long lastIndex, long baseOffset, long nextOffset, long sizeBytes, long maxTimestamp) {
+
+    public SegmentSummary withMaxTimestamp(long millis) {
+        return new SegmentSummary(firstIndex, lastIndex, baseOffset, nextOffset, sizeBytes, millis);
+    }
+}

@@ -108,12 +108,15 @@ public final class SchemaStateMachine
         return switch (command.getTypeCase()) {
             case PREPARE -> reply.setPrepared(queries.prepare(command.getPrepare()));
             case REGISTER ->
-                register(
-                                command.getRegister().getRequest(),
-                                command.getRegister().getRevision(),
-                                caller)
-                        .map(version -> reply.setVersion(queries.describe(version)))
-                        .orElseGet(() -> reply.setStale(true));
+                command.getRegister().getRestore()
+                        ? reply.setVersion(
+                                queries.describe(restore(command.getRegister().getRequest(), caller)))
+                        : register(
+                                        command.getRegister().getRequest(),
+                                        command.getRegister().getRevision(),
+                                        caller)
+                                .map(version -> reply.setVersion(queries.describe(version)))
+                                .orElseGet(() -> reply.setStale(true));
             case LOOK_UP -> reply.setVersion(queries.lookUp(command.getLookUp()));
             case RESOLVE ->
                 reply.setResolved(queries.resolve(command.getResolve().getIdsList()));
@@ -156,6 +159,24 @@ public final class SchemaStateMachine
         return read.equals(queries.revision(subject, schema, 0))
                 ? Optional.of(add(subject, number, table.idFor(schema.getFingerprint()), schema, caller))
                 : Optional.empty();
+    }
+
+    private Version restore(RegisterSchemaRequest request, Owner caller) {
+        Schema schema = queries.identify(request.getSchema());
+        Schema known = table.schema(request.getId());
+        Version old = table.versions(request.getSubject()).get(request.getVersion());
+        permit(
+                (known.getId() == 0 || known.getFingerprint().equals(schema.getFingerprint()))
+                        && (old == null || old.getId() == request.getId()),
+                "The restored records need schema " + request.getId() + " as "
+                        + SchemaQueries.name(request.getSubject(), request.getVersion())
+                        + ", but this cluster has another schema with that id or version; restore the topic in a"
+                        + " cluster that does not");
+        if (old != null) {
+            return old;
+        }
+        requireWritable(request.getSubject());
+        return add(request.getSubject(), request.getVersion(), request.getId(), schema, caller);
     }
 
     private Version add(String subject, long number, long id, Schema content, Owner caller) {

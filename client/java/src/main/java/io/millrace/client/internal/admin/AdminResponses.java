@@ -94,6 +94,7 @@ final class AdminResponses {
                 state.getSizeBytes(),
                 state.getPendingBytes(),
                 state.getUploadLagMillis(),
+                state.getUncopiedOffsets(),
                 Optional.of(state.getProblem()).filter(problem -> !problem.isEmpty()));
     }
 

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param remoteBytes the size of the partition's data objects
  * @param pendingBytes an estimate of the stable records that have not been uploaded
  * @param lagMillis how long this leader has known the oldest of those records; 0 on a follower
+ * @param uncopiedOffsets at least the number of restored offsets that are not yet copied; 0 on a follower
  * @param problem why the leader's last round failed, or null
  */
 public record RemoteStatus(
@@ -18,4 +19,5 @@ public record RemoteStatus(
         long remoteBytes,
         long pendingBytes,
         long lagMillis,
+        long uncopiedOffsets,
         @Nullable String problem) {}

@@ -2,6 +2,7 @@ package io.millrace.partition.replica.compaction;
 
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.raft.log.CompactedLog;
 import io.millrace.raft.log.CompactedLogSummary;
 import io.millrace.raft.log.SegmentedLog;
@@ -42,8 +43,9 @@ public record CleaningPlan(
             long logStartOffset,
             long stableOffset,
             AbortedTransactions aborted,
+            FutureTimestamps future,
             long nowMillis) {
-        List<SegmentSummary> segments = log.segments();
+        List<SegmentSummary> segments = future.applyTo(log.segments(), nowMillis);
         Optional<CompactedLogSummary> compacted = log.compacted().summary();
         long cleanOffset = Math.max(
                 logStartOffset, compacted.map(CompactedLogSummary::cleanOffset).orElse(0L));
@@ -55,6 +57,8 @@ public record CleaningPlan(
             cleanBytes = file.framesBytes() - bytesBefore(file, logStartOffset);
             due = file.cleanOffset() < file.endOffset()
                     || file.oldestTombstoneMillis() <= tombstonesUntilMillis
+                    || (file.oldestTombstoneMillis() != CompactedLog.NO_TOMBSTONES
+                            && FutureTimestamps.isFarAhead(file.oldestTombstoneMillis(), nowMillis))
                     || cleanBytes <= file.framesBytes() / 2;
         }
         long lastIndex = 0;

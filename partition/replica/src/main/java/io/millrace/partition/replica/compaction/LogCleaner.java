@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.compaction;
 
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
@@ -163,7 +164,9 @@ public final class LogCleaner {
         if (!keptTombstone || frame.batch().nextOffset() > cleanOffset) {
             return CompactedLog.NO_TOMBSTONES;
         }
+        // A time in the future comes from a clock that has been corrected since.
         return frame.tombstoneMillis() == CompactedLog.NO_TOMBSTONES
+                        || FutureTimestamps.isFarAhead(frame.tombstoneMillis(), control.nowMillis())
                 ? CompactedLog.WHEN_COMPLETED
                 : frame.tombstoneMillis();
     }

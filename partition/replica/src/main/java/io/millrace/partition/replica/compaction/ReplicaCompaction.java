@@ -5,6 +5,7 @@ import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.LogCorruption;
@@ -40,6 +41,11 @@ public final class ReplicaCompaction {
 
         /** Advances the log start offset to the first record that is stored locally or remotely. */
         void skipRecordsThatAreNotStored();
+
+        /** Returns the end of a compacted log that is no longer needed because it has been uploaded, or 0. */
+        long evictedOffset();
+
+        FutureTimestamps futureTimestamps();
 
         long commitIndex();
 
@@ -98,13 +104,14 @@ public final class ReplicaCompaction {
         // The files may come from a replica that advanced its log start offset on its own, because its disk was full.
         replica.skipRecordsThatAreNotStored();
         long startOffset = replica.logStartOffset();
+        long unneededOffset = Math.max(startOffset, replica.evictedOffset());
         if (work != null) {
             return;
         } else if (log.compacted()
                 .summary()
-                .filter(file -> file.endOffset() <= startOffset)
+                .filter(file -> file.endOffset() <= unneededOffset)
                 .isPresent()) {
-            await(check.scheduler().delete(log, startOffset));
+            await(check.scheduler().delete(log, unneededOffset));
         } else {
             long stableIndex = Math.min(files.stableIndex(), replica.quorumFlushedIndex());
             long stableOffset = updateFlushedStableOffset();
@@ -116,14 +123,15 @@ public final class ReplicaCompaction {
                             startOffset,
                             stableOffset,
                             transactions.aborted(startOffset, stableOffset),
+                            replica.futureTimestamps(),
                             check.nowMillis()))
                     .ifPresentOrElse(plan -> await(check.scheduler().clean(log, plan)), () -> publishError(null));
         }
     }
 
     /**
-     * Returns a last stable offset that no power failure can lower. Under a relaxed flush policy, a marker can be lost
-     * although the records of its transaction were fsynced.
+     * Returns a last stable offset that no power failure can lower. Under a relaxed flush policy, a broker of release
+     * 2.0.0 can lose a marker although the records of its transaction were fsynced.
      */
     private long updateFlushedStableOffset() {
         long flushedIndex = replica.quorumFlushedIndex();

@@ -415,6 +415,7 @@ public final class ReadHandler {
 
     private void onRemoteFailure(PartitionCommand read, ManifestPointer manifest, Throwable failure) {
         boolean damaged = failure instanceof DamagedObjectException;
+        boolean lasts = failure instanceof DamagedObjectException damage && !damage.isRepairable();
         String problem = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
         if (!replica.isServing()) {
             reject(read); // the leader may have a later manifest
@@ -426,9 +427,9 @@ public final class ReadHandler {
             read(new GetOffsets(
                     get.requestId(), get.timestampMillis(), get.mode().asLinearizable(), get.replyTo()));
         } else if (read instanceof Fetch fetch) {
-            respond(fetch, remoteFailure(fetch.requestId(), fetch.offset(), damaged, problem));
+            respond(fetch, remoteFailure(fetch.requestId(), fetch.offset(), lasts, problem));
         } else if (read instanceof GetOffsets get) {
-            respond(get, remoteFailure(get.requestId(), replica.logStartOffset(), damaged, problem));
+            respond(get, remoteFailure(get.requestId(), replica.logStartOffset(), lasts, problem));
         }
     }
 

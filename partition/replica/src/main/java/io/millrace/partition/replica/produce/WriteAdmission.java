@@ -132,7 +132,7 @@ public final class WriteAdmission {
         long now = wallClockMillis.getAsLong();
         long expiry = producerExpiryMillis.getAsLong();
         long last = Math.max(lastProposedTimeMillis, producerState.get().timeMillis());
-        if (last != Long.MIN_VALUE && now - last < expiry / LOG_TIMES_PER_EXPIRY) {
+        if (last != Long.MIN_VALUE && now - last < expiry / LOG_TIMES_PER_EXPIRY && !LogTime.isCorrection(now, last)) {
             return Optional.empty();
         }
         lastProposedTimeMillis = now;

@@ -298,7 +298,7 @@ public final class ProducerStateManager {
      * Runs a task in a child actor on the blocking I/O dispatcher. The replica cannot terminate before its children, so
      * no files appear after it has stopped.
      */
-    private void runInChild(Runnable task) {
+    public void runInChild(Runnable task) {
         actor.spawnAnonymous(
                 Behaviors.setup(child -> {
                     task.run();

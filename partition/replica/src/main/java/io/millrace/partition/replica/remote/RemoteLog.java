@@ -25,13 +25,15 @@ public interface RemoteLog {
      *
      * @param garbage the keys that are no longer needed once it is committed
      * @param needsSweep whether there may be other garbage, which only a listing finds
-     * @param damage a page that the round could not read, with which {@link #collect} fails after its work
+     * @param damage an object that the round could not read, with which {@link #collect} fails after its work
+     * @param uncopiedOffsets the number of restored offsets that are only in the directory of the source
      */
     record Prepared(
             ManifestPointer pointer,
             List<String> garbage,
             boolean needsSweep,
-            Optional<DamagedObjectException> damage) {}
+            Optional<DamagedObjectException> damage,
+            long uncopiedOffsets) {}
 
     /** Reads at least one batch, starting with the first that ends after an offset in the manifest's range. */
     CompletionStage<Batches> read(ManifestPointer manifest, long offset, int maxBytes);
@@ -45,6 +47,9 @@ public interface RemoteLog {
 
     /** Deletes what a committed manifest no longer needs. This is safe at any later time, on any broker. */
     CompletionStage<UploadScheduler.Outcome> collect(Prepared committed);
+
+    /** Returns whether a read has found this manifest or one of its pages damaged. The next round rebuilds them. */
+    boolean needsRepair(ManifestPointer manifest);
 
     /** Publishes the leader's status for health and metrics, or withdraws it if it is null. */
     void report(@Nullable RemoteStatus status);

@@ -1,6 +1,7 @@
 package io.millrace.partition.replica.remote;
 
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.SegmentSummary;
 import java.util.List;
@@ -49,6 +50,10 @@ public record TieringPolicy(
                 .max()
                 .orElse(-1);
         Retention limits = needsSpace ? new Retention(localRetention.maxAgeMillis(), 0) : localRetention;
-        return limits.lastDeletableIndex(segments, uploadedIndex, nowMillis);
+        // The remote log has these records, so a timestamp in the future need not keep them here.
+        List<SegmentSummary> dated = segments.stream()
+                .map(it -> FutureTimestamps.isFarAhead(it.maxTimestamp(), nowMillis) ? it.withMaxTimestamp(0) : it)
+                .toList();
+        return limits.lastDeletableIndex(dated, uploadedIndex, nowMillis);
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.partition.replica.remote;
 
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.raft.log.Retention;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +23,7 @@ public record UploadRound(
         long uploadEndOffset,
         int objectBytes,
         Retention retention,
+        FutureTimestamps future,
         long localOnlyBytes,
         long nowMillis,
         boolean sweep) {}

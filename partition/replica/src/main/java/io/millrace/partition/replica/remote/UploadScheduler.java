@@ -3,6 +3,7 @@ package io.millrace.partition.replica.remote;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.SegmentSummary;
 import java.time.Duration;
@@ -75,6 +76,7 @@ public final class UploadScheduler {
     private long retryAtMillis;
     private Duration retryDelay = Duration.ZERO;
     private boolean isManifestStale;
+    private FutureTimestamps future = FutureTimestamps.NONE;
 
     public UploadScheduler(long term, long lastStableOffset, long monotonicMillis) {
         this.term = term;
@@ -124,19 +126,25 @@ public final class UploadScheduler {
                 uploads ? log.lastStableOffset() : 0,
                 policy.objectBytes(),
                 retention,
+                future,
                 log.localOnlyBytes(),
                 nowMillis,
                 sweeps));
     }
 
-    private static boolean hasExpired(ManifestPointer base, LogState log, Retention retention, long nowMillis) {
+    private boolean hasExpired(ManifestPointer base, LogState log, Retention retention, long nowMillis) {
         long bytesLeft = base.sizeBytes() - base.firstObjectBytes() + log.localOnlyBytes();
+        long millis = future.ageFrom(base.firstObjectMillis(), base.startOffset() + 1, nowMillis);
         return log.logStartOffset() > base.startOffset()
-                || (base.sizeBytes() > 0 && retention.allowsDeleting(base.firstObjectMillis(), bytesLeft, nowMillis));
+                || (base.sizeBytes() > 0 && retention.allowsDeleting(millis, bytesLeft, nowMillis));
     }
 
-    /** Requests a round, because the manifest contains the topic's settings. */
-    public void onTopicChanged() {
+    public void setFutureTimestamps(FutureTimestamps value) {
+        future = value;
+    }
+
+    /** Requests a round, because the topic's settings have changed, or there is something to copy or repair. */
+    public void requestRound() {
         isManifestStale = true;
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatch;
@@ -111,7 +112,14 @@ public final class CleanedLog implements LogCleaner.Control {
 
     Optional<CleaningPlan> plan() {
         return CleaningPlan.of(
-                log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis);
+                log,
+                policy,
+                stableIndex,
+                logStartOffset,
+                Long.MAX_VALUE,
+                AbortedTransactions.NONE,
+                FutureTimestamps.NONE,
+                nowMillis);
     }
 
     /** Runs a round if one is due, and truncates the Raft log. Returns whether it installed a file. */

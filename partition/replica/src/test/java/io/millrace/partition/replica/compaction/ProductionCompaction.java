@@ -6,6 +6,7 @@ import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.sim.model.Compaction;
@@ -33,6 +34,7 @@ final class ProductionCompaction implements Compaction {
                                 logStartOffset,
                                 Long.MAX_VALUE,
                                 AbortedTransactions.NONE,
+                                FutureTimestamps.NONE,
                                 nowMillis.getAsLong())
                         .map(plan -> new PlannedRound(log, plan, nowMillis));
             }

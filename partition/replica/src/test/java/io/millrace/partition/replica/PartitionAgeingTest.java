@@ -1,0 +1,196 @@
+package io.millrace.partition.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.api.SegmentPolicy;
+import io.millrace.partition.replica.compaction.CleanedLog;
+import io.millrace.partition.replica.compaction.CompactionCheck;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.protocol.record.Compression;
+import io.millrace.raft.RaftFixtures;
+import io.millrace.raft.log.LogSlice;
+import io.millrace.raft.log.Retention;
+import io.millrace.raft.log.segment.LogSettings;
+import io.millrace.raft.log.storage.Disk;
+import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.model.RaftSettings;
+import io.millrace.raft.runtime.RaftCommand;
+import io.millrace.testing.Await;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Months in the life of a quiet partition, whose broker restarts every six days. The test sends the checks. */
+@Tag("slow")
+class PartitionAgeingTest {
+    private static final ActorTestKit KIT = ActorTestKit.create("ageing", RaftFixtures.CONFIG);
+    private static final long DAY = 86_400_000;
+    private static final long START = 20_000 * DAY;
+    private static long lastTopicId;
+
+    private final AtomicLong now = new AtomicLong(START);
+    private final CompactionScheduler cleaner =
+            new CompactionScheduler(new CompactionScheduler.Settings(1_024, 1 << 30), () -> 1 << 30, now::get);
+    private final Path directory;
+    private final ReplicaGroup group;
+    private long term;
+
+    PartitionAgeingTest(@TempDir Path directory) {
+        this.directory = directory;
+        this.group = new ReplicaGroup(
+                KIT,
+                broker -> Disk.in(directory, () -> DiskSpace.NORMAL),
+                RaftSettings.DEFAULT,
+                ++lastTopicId,
+                PartitionSettings.DEFAULT,
+                LogSettings.DEFAULT,
+                1);
+        group.setSegments(new SegmentPolicy(OptionalLong.empty(), 7 * DAY));
+        term = group.awaitLeader(0).term();
+    }
+
+    @AfterEach
+    void stopGroup() {
+        group.close();
+    }
+
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
+
+    @Test
+    void recordsExpireOnTimeDespiteRestartsAndAbsurdTimestamps() {
+        group.changeAndOpen(new Retention(10 * DAY, Retention.UNLIMITED));
+        for (int day = 0; day < 120; day++) {
+            startDay(day);
+            write("day=" + day, now.get());
+            if (day % 32 == 7) { // the last day of a segment
+                write("absurd=" + day, day == 39 ? 0 : START + 100_000 * DAY);
+            }
+            checkAndRollIf(day % 8 == 7);
+            if (day % 32 == 7 && day != 39) {
+                checkUntil(() -> assertThat(files("future-timestamps-")).isNotEmpty());
+            }
+
+            // A segment has eight days, and expires when its last one is more than ten days old.
+            int oldestDay = Math.max(0, Math.floorDiv(day - 10, 8) * 8);
+            checkUntil(() -> assertThat(values()).startsWith("" + oldestDay));
+            checkUntil(() ->
+                    assertThat(files("").filter(name -> name.endsWith(".log"))).hasSizeLessThan(5));
+        }
+    }
+
+    @Test
+    void deletedValueIsErasedWithinTheMaximumLag() {
+        group.setCompaction(Optional.of(new CompactionPolicy(DAY, 0, 14 * DAY, 1)));
+        for (int day = 0; day < 60; day++) {
+            startDay(day);
+            write("day=" + day, now.get());
+            if (day % 16 == 0) {
+                write("secret=x", now.get());
+                write("secret", now.get());
+            }
+            checkAndRollIf(day % 8 == 7);
+            if (day % 16 == 14) {
+                checkUntil(() -> assertThat(values()).doesNotContain("x"));
+            }
+        }
+    }
+
+    @Test
+    void recordsAndTombstonesFromAWrongClockExpireAfterItsCorrection() {
+        group.setCompaction(Optional.of(new CompactionPolicy(DAY, 0, 14 * DAY, 0)));
+        now.set(START + 3_650 * DAY);
+        write("kept=1 gone", now.get());
+        group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
+        checkUntil(() -> assertThat(files("compacted.records")).isNotEmpty());
+
+        // Each attempt is two days later than the one before.
+        now.set(START);
+        checkUntil(() -> {
+            now.addAndGet(now.get() < START + 3_000 * DAY ? 2 * DAY : 0);
+            assertThat(values()).containsExactly("1");
+        });
+        group.changeAndOpen(new Retention(DAY, Retention.UNLIMITED));
+        now.set(START);
+        checkUntil(() -> assertThat(files("future-timestamps-")).isNotEmpty());
+        assertThat(values()).containsExactly("1");
+        startDay(6);
+        checkUntil(() -> assertThat(values()).isEmpty());
+    }
+
+    private void startDay(int day) {
+        now.set(START + day * DAY);
+        if (day > 0 && day % 6 == 0) {
+            group.stop(1);
+            group.start(1);
+            term = group.awaitLeader(term).term();
+        }
+    }
+
+    private void write(String records, long timestampMillis) {
+        Payload batch = Payload.wrap(CleanedLog.batch(records, timestampMillis, Compression.NONE));
+        assertThat(group.produce(group.replica(1), records.split(" ", -1).length, batch))
+                .isInstanceOf(PartitionReply.Produced.class);
+    }
+
+    private void checkAndRollIf(boolean isDue) {
+        String before = activeSegment();
+        checkUntil(() -> assertThat(activeSegment().equals(before))
+                .as("the segment is unchanged")
+                .isNotEqualTo(isDue));
+    }
+
+    private String activeSegment() {
+        return files("")
+                .filter(name -> name.endsWith(".log"))
+                .max(String::compareTo)
+                .orElseThrow();
+    }
+
+    private void checkUntil(Runnable assertion) {
+        Await.untilAsserted(() -> {
+            group.tellAll(new PartitionControl.ApplyRetention(now.get()));
+            group.tellAll(new CompactionCheck(cleaner, now.get()));
+            group.status(1);
+            assertion.run();
+        });
+    }
+
+    private List<String> values() {
+        List<String> values = new ArrayList<>();
+        PartitionStatus status = group.status(1);
+        for (long offset = status.logStartOffset(); offset < status.highWatermark(); ) {
+            PartitionReply reply = group.fetch(group.replica(1), offset, 1 << 20, 0);
+            assertThat(reply).isInstanceOf(PartitionReply.Fetched.class);
+            LogSlice batches = ((PartitionReply.Fetched) reply).batches();
+            ReplicaGroup.records(batches)
+                    .forEach(it ->
+                            values.add(it.value() == null ? "null" : it.value().toUtf8()));
+            offset = batches.nextOffset();
+        }
+        return values;
+    }
+
+    private Stream<String> files(String prefix) {
+        return Stream.of(directory.resolve(group.id(1).group()).toFile().list())
+                .filter(name -> name.startsWith(prefix));
+    }
+}
