@@ -144,7 +144,8 @@ public final class Main implements Callable<Integer> {
             Broker.Termination termination;
             Duration readyFor;
             try (Broker broker = Broker.start(settings, rejoinPolicy);
-                    Ballast unused = new Ballast(settings.dataDir(), settings.diskReserve())) {
+                    Ballast ballast = new Ballast()) {
+                ballast.maintain(settings.dataDir(), settings.diskReserve());
                 watchdog.watch(broker);
                 CompletableFuture<Long> readyNanos =
                         broker.whenReady().toCompletableFuture().thenApply(ready -> System.nanoTime());

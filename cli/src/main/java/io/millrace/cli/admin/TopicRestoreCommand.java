@@ -9,6 +9,7 @@ import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.RestoredTopic;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicRestore;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -86,6 +87,7 @@ final class TopicRestoreCommand extends ClientCommand {
         while (true) {
             long left = 0;
             String problem = "a partition has no leader";
+            List<String> warnings = new ArrayList<>();
             for (TopicDescription.PartitionDescription partition :
                     client.admin().describeTopic(created).partitions()) {
                 var remote = partition.remote().orElse(null);
@@ -96,9 +98,15 @@ final class TopicRestoreCommand extends ClientCommand {
                 // A leader reports no uploaded offsets until it has attached the source.
                 left += remote == null || remote.uploadedEndOffset() < all ? all : remote.uncopiedOffsets();
                 problem = remote == null ? problem : remote.problem().orElse(problem);
+                long start = partition.logStartOffset().orElse(0);
+                if (all > 0 && start > restored.partitions().get(number).startOffset()) {
+                    warnings.add("partition " + number + " now starts at offset " + start
+                            + ", because the retention of this topic or of its source has deleted earlier records");
+                }
             }
             long nowNanos = System.nanoTime();
             if (left == 0) {
+                console.warn(warnings);
                 return;
             } else if (left < least) {
                 least = left;

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -62,7 +63,7 @@ class TopicSpreadTest {
                     .moves()) {
                 Map<String, List<List<Integer>>> all = new TreeMap<>();
                 metadata.topics().forEach((name, topic) -> all.put(name, new ArrayList<>(topic.partitions())));
-                all.get(move.topic()).set(move.partition(), move.to());
+                Objects.requireNonNull(all.get(move.topic())).set(move.partition(), move.to());
                 metadata = Samples.cluster(1, 2, 3);
                 all.forEach(this::create);
             }
@@ -91,7 +92,8 @@ class TopicSpreadTest {
 
         LeaderBalancer.plan(input, BalanceHistory.startedAt(0), new BalancerSettings(0.15, 100, 0, 0, 15_000))
                 .moves()
-                .forEach(move -> leaders.get(move.topic()).set(move.partition(), move.to()));
+                .forEach(move ->
+                        Objects.requireNonNull(leaders.get(move.topic())).set(move.partition(), move.to()));
 
         assertThat(leaders.values()).allSatisfy(ids -> assertThat(ids).containsExactlyInAnyOrder(1, 2, 3));
     }

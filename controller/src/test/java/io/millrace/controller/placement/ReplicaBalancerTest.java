@@ -372,8 +372,8 @@ class ReplicaBalancerTest {
             for (int number = 0; number < topic.partitionCount(); number++) {
                 List<Integer> replicas = topic.replicas(number);
                 int fullest = Collections.max(replicas, Comparator.comparing(loads::get));
-                double most = loads.get(fullest);
-                double left = ofTopic.get(fullest) - weights.of(new PartitionKey(topic.id(), number));
+                double most = loads.getOrDefault(fullest, 0.0);
+                double left = ofTopic.getOrDefault(fullest, 0.0) - weights.of(new PartitionKey(topic.id(), number));
                 double least = loads.keySet().stream()
                         .filter(id -> !replicas.contains(id) && ofTopic.getOrDefault(id, 0.0) <= left)
                         .mapToDouble(loads::get)

@@ -225,9 +225,11 @@ public final class Archiver {
             } catch (MissingObjectException e) {
                 var missing = new DamagedObjectException(store.urlOf(object.key()), "is missing");
                 String owner = object.key().substring(0, object.key().lastIndexOf(ObjectKeys.DATA));
-                reader.latestManifest(owner)
+                if (reader.latestManifest(owner)
                         .filter(latest -> latest.startOffset() >= object.endOffset())
-                        .orElseThrow(() -> missing);
+                        .isEmpty()) {
+                    throw missing;
+                }
                 LOG.error("The source of a restored topic has deleted {} before it was copied", missing.url());
                 if (offset == current.startOffset()) {
                     editor.startAt(object.endOffset());

@@ -133,11 +133,10 @@ final class ManifestEditor {
             throws IOException {
         for (int i = 0; i < siblings.size(); i++) {
             ObjectRef ref = siblings.get(i);
-            if (ref.baseOffset() > copy.baseOffset() || ref.endOffset() < copy.endOffset()) {
-                continue;
-            } else if (ref.level() == 0) {
+            boolean covers = ref.baseOffset() <= copy.baseOffset() && copy.endOffset() <= ref.endOffset();
+            if (covers && ref.level() == 0) {
                 siblings.set(i, copy);
-            } else {
+            } else if (covers) {
                 List<ObjectRef> children = new ArrayList<>(reader.children(ref));
                 replace(children, copy, store, directory, generation);
                 ObjectRef page = writePage(children, store, directory, generation);

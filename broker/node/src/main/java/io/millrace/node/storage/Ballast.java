@@ -33,7 +33,7 @@ public final class Ballast implements AutoCloseable {
     });
 
     /** Creates and deletes the file as the free space changes, until this is closed. */
-    public Ballast(Path directory, DiskReserve reserve) {
+    public void maintain(Path directory, DiskReserve reserve) {
         var unused = thread.scheduleWithFixedDelay(
                 () -> update(directory, reserve), FIRST_CHECK_SECONDS, 1, TimeUnit.SECONDS);
     }

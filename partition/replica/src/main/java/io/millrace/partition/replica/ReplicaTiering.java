@@ -167,7 +167,7 @@ final class ReplicaTiering {
 
     private long uncopiedOffsets() {
         ManifestPointer manifest = state.manifest();
-        if (scheduler == null || manifest == null) {
+        if (manifest == null || !state.isEstablishedLeader()) {
             return 0;
         }
         return uncopiedOffsets >= 0

@@ -559,7 +559,7 @@ public final class GroupStateMachine
                             .orElse(true)
                     || !table.transactions(group.name()).pendingFor(partition).isEmpty();
             long before = committed.unsubscribedSinceMillis();
-            long sinceMillis = isUsed ? 0 : before == 0 ? wallMillis : Math.min(before, wallMillis);
+            long sinceMillis = isUsed ? 0 : before == 0 ? wallMillis : before;
             if (!isUsed && wallMillis - sinceMillis >= limits.offsetsRetentionMillis()) {
                 decision.emit(GroupRecords.offsetTombstone(group.name(), partition));
             } else if (sinceMillis != before) {

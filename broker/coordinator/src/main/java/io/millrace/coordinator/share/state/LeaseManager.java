@@ -29,7 +29,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -477,18 +476,17 @@ final class LeaseManager {
     /** Ends the leases, delays and times to live that are due. */
     void expire() {
         List<TrackedMessage> leased = new ArrayList<>();
-        List<TrackedMessage> others = new ArrayList<>();
+        List<TrackedMessage> retried = new ArrayList<>();
+        List<TrackedMessage> outlived = new ArrayList<>();
         for (TrackedMessage message : state.index().timers.due(context.nowMillis, MESSAGES_PER_EVENT_MAX)) {
-            (message.status() == Status.LEASED ? leased : others).add(message);
+            boolean delayEnded = message.status() == Status.DELAYED && message.retryAtMillis <= context.nowMillis;
+            (message.status() == Status.LEASED ? leased : delayEnded ? retried : outlived).add(message);
         }
         if (!leased.isEmpty()) {
             leased.forEach(lastAttempts::onExpired);
             retry(leased, GROUP_BACKOFF, "the lease expired with no retries left");
         }
-        Map<Boolean, List<TrackedMessage>> byDelayEnded = others.stream()
-                .collect(Collectors.partitioningBy(
-                        it -> it.status() == Status.DELAYED && it.retryAtMillis <= context.nowMillis));
-        state.transition(byDelayEnded.get(true), message -> message.next(Status.AVAILABLE));
-        state.transition(byDelayEnded.get(false), message -> failed(message, "the time to live expired"));
+        state.transition(retried, message -> message.next(Status.AVAILABLE));
+        state.transition(outlived, message -> failed(message, "the time to live expired"));
     }
 }

@@ -262,8 +262,7 @@ final class ShareGroup {
     /** Starts the effects and ends the waits that the latest event has made possible. */
     void advance() {
         boolean unused = state.cursors.isEmpty() && state.messages.isEmpty() && members.isEmpty();
-        long unusedSinceMillis = state.header.getUnusedSinceMillis();
-        if (unused != (unusedSinceMillis != 0) || unusedSinceMillis > Math.max(1, context.nowMillis)) {
+        if (unused != (state.header.getUnusedSinceMillis() != 0)) {
             state.write(state.header.toBuilder().setUnusedSinceMillis(unused ? Math.max(1, context.nowMillis) : 0));
         }
         if (!unused && state.header.getSettingsOnly()) {

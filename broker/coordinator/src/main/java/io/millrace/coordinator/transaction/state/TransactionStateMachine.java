@@ -509,11 +509,10 @@ public final class TransactionStateMachine
                 if (state.isOpen() && state.transaction().getStartedAtMillis() > wallMillis()) {
                     // The earlier coordinator's clock was ahead. Each later one would start the timeout again.
                     store(id, state.with(state.transaction().toBuilder().setStartedAtMillis(wallMillis())));
-                } else if (!state.isInProgress()
-                        && !state.stored().getDamaged()
-                        && (state.stored().getUsedAtMillis() == 0
-                                || state.stored().getUsedAtMillis() > wallMillis() + CLOCK_GRACE_MILLIS)) {
-                    store(id, state); // sets the time from which the id expires
+                } else if (!state.isInProgress() && !state.stored().getDamaged() && !isPast(idleSinceMillis(state))) {
+                    TransactionMetadata dated = state.with(it -> it.setClockSetBackAtMillis(wallMillis()));
+                    write(id, dated.toSnapshot());
+                    track(id, dated);
                 } else {
                     track(id, state);
                 }
@@ -569,7 +568,8 @@ public final class TransactionStateMachine
         Owner owner = before == null ? caller : before.owner();
         TransactionMetadata used = state.with(it -> it.setOwner(owner.principal())
                 .setOwnerExempt(owner.exempt() && !owner.equals(Owner.NONE))
-                .setUsedAtMillis(wallMillis()));
+                .setUsedAtMillis(wallMillis())
+                .clearClockSetBackAtMillis());
         write(id, used.toSnapshot());
         track(id, used);
     }
@@ -593,8 +593,7 @@ public final class TransactionStateMachine
         } else if (state.isOpen()) {
             deadlines.put(id, startMillis + state.stored().getTimeoutMillis());
         } else if (!state.isCompleting()) {
-            long leftMillis = limits.idExpirationMillis()
-                    - Math.max(0, wallMillis() - state.stored().getUsedAtMillis());
+            long leftMillis = limits.idExpirationMillis() - Math.max(0, wallMillis() - idleSinceMillis(state));
             deadlines.put(
                     id, nowMillis + Math.max(leftMillis, Math.min(limits.idExpirationMillis(), CLOCK_GRACE_MILLIS)));
         } else if (!unmarked.containsKey(id)) {
@@ -612,6 +611,17 @@ public final class TransactionStateMachine
         completions.clear();
         effects.clear();
         return change;
+    }
+
+    /** Either clock may have been the wrong one, so the time of the last use counts again once it has passed. */
+    private long idleSinceMillis(TransactionMetadata state) {
+        long usedMillis = state.stored().getUsedAtMillis();
+        return isPast(usedMillis) ? usedMillis : state.stored().getClockSetBackAtMillis();
+    }
+
+    /** 0 is an unknown time. */
+    private boolean isPast(long millis) {
+        return millis != 0 && millis <= wallMillis() + CLOCK_GRACE_MILLIS;
     }
 
     private long wallMillis() {

@@ -618,6 +618,17 @@ class TransactionStateMachineTest {
     }
 
     @Test
+    void clockThatIsBehindForAWhileExpiresNoId() {
+        failOver(1_000 * EXPIRATION);
+        init();
+        failOver(1);
+        failOver(1_000 * EXPIRATION + 1);
+        advance(EXPIRATION - 2);
+
+        assertThat(table.all()).containsKey(ID);
+    }
+
+    @Test
     void participantsAndIdsAreLimitedAndListedInPages() {
         open();
         add(0, B.plus(G));
