@@ -110,14 +110,16 @@ public final class Archiver {
         // An operator can therefore recover from a damaged manifest by deleting its records.
         boolean discardsAll = base != null && round.logStartOffset() >= base.endOffset();
         RemoteManifest previous = base == null
-                ? initial(partition)
+                ? initial(partition, round.generation())
                 : discardsAll ? empty(partition) : committedOrRebuilt(partition, base, round.generation());
         ManifestEditor editor = new ManifestEditor(reader, previous);
         editor.applyRetention(round);
         editor.copyInheritedPages(store, directory, round.generation());
         // A running source may have deleted a page since its manifest was read. That is not damage, so the round fails,
         // and the next one starts from the source's newer manifest.
-        if (base == null && editor.damage().isPresent() && initial(partition).startOffset() > previous.startOffset()) {
+        if (base == null
+                && editor.damage().isPresent()
+                && initial(partition, round.generation()).startOffset() > previous.startOffset()) {
             throw new IOException("the retention of the source topic has deleted a page during the restore");
         }
         long restoredEnd = base == null ? previous.endOffset() : base.restoredEndOffset();
@@ -300,6 +302,11 @@ public final class Archiver {
             return committed(partition, pointer);
         }
         LOG.warn("Rebuilding the damaged manifest {} from its data objects", store.urlOf(pointer.key()));
+        return withPages(partition, flat, generation);
+    }
+
+    private RemoteManifest withPages(RemotePartition partition, RemoteManifest flat, Generation generation)
+            throws IOException {
         long start = flat.startOffset();
         ManifestEditor editor = new ManifestEditor(reader, new RemoteManifest(flat.topic(), start, start, List.of()));
         for (ObjectRef object : flat.objects()) {
@@ -332,19 +339,20 @@ public final class Archiver {
      * Returns the manifest from which a new remote log starts. For a restored topic, this is the latest manifest of the
      * source partition. Otherwise it is empty.
      */
-    private RemoteManifest initial(RemotePartition partition) throws IOException {
+    private RemoteManifest initial(RemotePartition partition, Generation generation) throws IOException {
         String source = partition.sourceDirectory().orElse(null);
         if (source == null) {
             return empty(partition);
         }
         recordSource(partition.topicDirectory(), source);
         Optional<RemoteManifest> found =
-                reader.latestManifest(ObjectKeys.partitionDirectory(source, partition.partition()));
+                reader.latestOrSalvagedManifest(ObjectKeys.partitionDirectory(source, partition.partition()));
         if (found.isEmpty() && store.directories(source).isEmpty()) {
             throw new IOException("cannot restore from " + store.urlOf(source)
                     + ", which does not exist. Check that all brokers use the same store");
         }
-        return found.orElseGet(() -> empty(partition));
+        RemoteManifest manifest = found.orElseGet(() -> empty(partition));
+        return manifest.topic().partitions() == 0 ? withPages(partition, manifest, generation) : manifest;
     }
 
     /**

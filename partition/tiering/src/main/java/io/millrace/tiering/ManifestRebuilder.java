@@ -6,12 +6,15 @@ import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The reconstruction of a committed manifest from a partition's data objects, after it or one of its pages was damaged.
@@ -20,6 +23,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * manifest ends there, so of the objects that cover an offset, the one with the highest generation is the right one.
  */
 final class ManifestRebuilder {
+    private static final Generation LAST = new Generation(Long.MAX_VALUE, Long.MAX_VALUE);
+
     private record Listed(String key, ObjectKeys.Name name) {}
 
     private ManifestRebuilder() {}
@@ -32,7 +37,26 @@ final class ManifestRebuilder {
      */
     static Optional<RemoteManifest> rebuild(
             ObjectStore store, RemotePartition partition, ManifestPointer pointer, Generation own) throws IOException {
-        String directory = partition.directory();
+        return rebuild(store, partition.directory(), partition.topic(), pointer, own);
+    }
+
+    /**
+     * Returns a replacement for the corrupt latest manifest of a cluster that may be gone, or empty if the objects have a
+     * gap. It has all records of those objects, including trimmed ones, and a topic without partitions and settings.
+     */
+    static Optional<RemoteManifest> salvage(ObjectStore store, String directory) throws IOException {
+        String topic = directory.substring(0, directory.lastIndexOf('/', directory.length() - 2) + 1);
+        String name = ObjectKeys.topicOf(topic).map(ObjectKeys.Topic::name).orElse("");
+        return rebuild(store, directory, new RemoteManifest.Topic(name, 0, new TreeMap<>()), null, LAST);
+    }
+
+    private static Optional<RemoteManifest> rebuild(
+            ObjectStore store,
+            String directory,
+            RemoteManifest.Topic topic,
+            @Nullable ManifestPointer pointer,
+            Generation own)
+            throws IOException {
         List<Listed> objects = new ArrayList<>();
         List<String> pages = new ArrayList<>();
         AtomicBoolean isDeposed = new AtomicBoolean();
@@ -41,18 +65,29 @@ final class ManifestRebuilder {
                 isDeposed.set(true);
             } else if (key.startsWith(directory + ObjectKeys.PAGES)) {
                 pages.add(key);
-            } else if (name.baseOffset().isPresent() && name.generation().compareTo(pointer.generation()) <= 0) {
+            } else if (name.baseOffset().isPresent()
+                    && (pointer == null || name.generation().compareTo(pointer.generation()) <= 0)) {
                 objects.add(new Listed(key, name));
             }
         }));
-        if (isDeposed.get()) {
+        if (isDeposed.get() || (pointer == null && objects.isEmpty())) {
             return Optional.empty();
         }
         objects.sort(Comparator.comparingLong(object -> object.name.baseOffset().getAsLong()));
         Map<String, ObjectRef> described = describedBy(store, pages);
         List<ObjectRef> refs = new ArrayList<>();
+        long start = pointer == null ? objects.get(0).name.baseOffset().getAsLong() : pointer.startOffset();
+        long end = pointer == null
+                ? Collections.max(
+                                objects,
+                                Comparator.<Listed>comparingLong(object ->
+                                                object.name.baseOffset().getAsLong())
+                                        .thenComparing(object -> object.name.generation()))
+                        .name
+                        .endOffset()
+                : pointer.endOffset();
         int at = 0;
-        for (long offset = pointer.startOffset(); offset < pointer.endOffset(); ) {
+        for (long offset = start; offset < end; ) {
             Listed best = null;
             for (; at < objects.size() && objects.get(at).name.baseOffset().getAsLong() <= offset; at++) {
                 Listed next = objects.get(at);
@@ -67,7 +102,7 @@ final class ManifestRebuilder {
             refs.add(described.containsKey(best.key) ? described.get(best.key) : describe(store, best));
             offset = best.name.endOffset();
         }
-        return Optional.of(new RemoteManifest(partition.topic(), pointer.startOffset(), pointer.endOffset(), refs));
+        return Optional.of(new RemoteManifest(topic, start, end, refs));
     }
 
     private static Map<String, ObjectRef> describedBy(ObjectStore store, List<String> pages) throws IOException {

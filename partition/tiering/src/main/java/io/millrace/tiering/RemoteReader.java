@@ -62,6 +62,21 @@ public final class RemoteReader {
         }
     }
 
+    /**
+     * Like {@link #latestManifest}, but replaces a corrupt manifest with one from the data objects, whose topic has no
+     * partitions. A missing manifest stays an error, because the topic may be partly deleted.
+     */
+    public Optional<RemoteManifest> latestOrSalvagedManifest(String directory) throws IOException {
+        try {
+            return latestManifest(directory);
+        } catch (DamagedObjectException e) {
+            if (e.problem().equals("is missing")) {
+                throw e;
+            }
+            return Optional.of(ManifestRebuilder.salvage(store, directory).orElseThrow(() -> e));
+        }
+    }
+
     private Optional<RemoteManifest> findLatestManifest(String directory) throws IOException {
         TreeSet<Generation> latest = new TreeSet<>();
         store.forEachKey(directory + ObjectKeys.MANIFESTS, key -> ObjectKeys.parse(directory, key)

@@ -30,6 +30,8 @@ public final class StoreBrowser {
     private static final int TOPIC_DEPTH = 3;
     private static final int PARTITIONS_MAX = 10_000;
     private static final int SCHEMA_BYTES_MAX = 16 << 20;
+    private static final Map<String, String> SETTINGS_IF_LOST =
+            Map.of("remote.storage.enable", "true", "retention.ms", "-1", "retention.bytes", "-1");
     private static final int READ_THREADS = 16;
     private static final int CANDIDATES_SHOWN = 5;
     private static final Pattern DIRECTORY = Pattern.compile("((?!\\.\\.?/)[\\w.-]{1,255}/){0," + TOPIC_DEPTH + "}");
@@ -53,7 +55,19 @@ public final class StoreBrowser {
             return partitions.values().stream()
                     .map(StoredPartition::topic)
                     .max(Comparator.comparingInt(RemoteManifest.Topic::partitions))
+                    .map(found -> found.partitions() > 0
+                            ? found
+                            : new RemoteManifest.Topic(
+                                    found.name(), partitions.lastKey() + 1, new TreeMap<>(SETTINGS_IF_LOST)))
                     .orElseThrow();
+        }
+
+        /** Returns the partitions whose manifest is corrupt, so that their objects were listed instead. */
+        public List<Integer> salvagedPartitions() {
+            return partitions.entrySet().stream()
+                    .filter(entry -> entry.getValue().topic().partitions() == 0)
+                    .map(Map.Entry::getKey)
+                    .toList();
         }
 
         public List<Integer> partitionsWithoutManifest() {
@@ -195,7 +209,7 @@ public final class StoreBrowser {
                 String number = child.substring(directory.length(), child.length() - 1);
                 if (number.matches("\\d{1,4}")) {
                     reads.add(pool.submit(() -> {
-                        Optional<RemoteManifest> manifest = reader.latestManifest(child);
+                        Optional<RemoteManifest> manifest = reader.latestOrSalvagedManifest(child);
                         if (manifest.isPresent()) {
                             partitions.put(Integer.valueOf(number), summarize(manifest.get()));
                         }

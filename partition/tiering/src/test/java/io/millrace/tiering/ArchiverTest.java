@@ -190,6 +190,20 @@ class ArchiverTest {
     }
 
     @Test
+    void sourceWithACorruptManifestIsRestoredFromItsObjects() throws IOException {
+        store.bytesOf(upload(null, 0, 12).key())[100] ^= 1;
+        RemotePartition copy = Fixtures.partition("new", 1, Optional.of(PARTITION.topicDirectory()));
+
+        var source = new StoreBrowser(store).findSource(store.urlOf("old"), "", "new");
+
+        assertThat(source.salvagedPartitions()).containsExactly(0);
+        assertThat(source.description().name()).isEqualTo("orders");
+        assertThat(source.description().partitions()).isOne();
+        assertReadable(
+                reader.manifest(finishCopy(copy, restoreAndAppend(copy, 0)).key()), 0, 12, 1);
+    }
+
+    @Test
     void partlyDeletedSourceIsRefused() throws IOException {
         var unused = upload(null, 0, 4);
         store.faults = (request, key, effect) -> {

@@ -53,6 +53,12 @@ record RestorePlan(RestoreTopicRequest request, StoredTopic source) {
         if (!missing.isEmpty()) {
             response.addWarnings("partitions " + missing + " have no manifest in the store, and start empty");
         }
+        List<Integer> salvaged = source.salvagedPartitions();
+        if (!salvaged.isEmpty()) {
+            response.addWarnings("partitions " + salvaged + " have a corrupt manifest, and are restored from their"
+                    + " objects. Trimmed records may be back"
+                    + (salvaged.size() == source.partitions().size() ? ", and the topic's settings are lost" : ""));
+        }
         TopicSettings settings = TopicSettings.of(settings());
         long expiredMillis = nowMillis - settings.retentionMillis().orElse(TopicSettings.NO_LIMIT);
         if (settings.hasRetention()

@@ -145,7 +145,7 @@ final class LogDumpCommand implements Callable<Integer> {
     private void dumpPartition(ObjectStore store, String topicDirectory, int partition) throws IOException {
         RemoteReader reader = new RemoteReader(store, CACHE_BYTES);
         String directory = ObjectKeys.partitionDirectory(topicDirectory, partition);
-        RemoteManifest manifest = reader.latestManifest(directory)
+        RemoteManifest manifest = reader.latestOrSalvagedManifest(directory)
                 .orElseThrow(() -> new ToolException(store.urlOf(directory) + " has no manifest. Check the URL"));
         long offset = Math.max(fromOffset, manifest.startOffset());
         while (offset < manifest.endOffset()) {

@@ -190,8 +190,18 @@ public final class GroupStateMachine
     private StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> finish(DecisionBuilder decision) {
         mixed.finish(decision);
         StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> change = decision.build();
-        change.records().forEach(record -> trackEmptiness(GroupRecords.groupOf(record.key()), decision.nowMillis));
-        return change;
+        boolean hasEmptied = false;
+        for (KeyedRecord<StoredGroupRecord> record : change.records()) {
+            String name = GroupRecords.groupOf(record.key());
+            trackEmptiness(name, decision.nowMillis);
+            if (table.group(name)
+                    .filter(group -> group.isEmpty() && group.emptySinceMillis() == 0)
+                    .isPresent()) {
+                markInUse(name, decision);
+                hasEmptied = true;
+            }
+        }
+        return hasEmptied ? decision.build() : change;
     }
 
     private void trackEmptiness(String group, long nowMillis) {
@@ -255,9 +265,17 @@ public final class GroupStateMachine
     /** Restarts the retention period of an empty group that is still in use. */
     private void markInUse(String name, DecisionBuilder decision) {
         Optional<ConsumerGroup> group = table.group(name);
-        if (group.isEmpty() || group.get().emptyMillis() > 0 || group.get().emptySinceMillis() != 0) {
-            decision.emit(
-                    GroupRecords.group(name, group.map(ConsumerGroup::epoch).orElse(0L), 0));
+        // The stored time is rounded up, so that frequent commits need no record each.
+        long wallMillis = decision.nowMillis + wallOffsetMillis;
+        long roundedMillis = wallMillis + limits.checkIntervalMillis();
+        if (group.filter(it -> it.emptyMillis() == 0
+                        && it.emptySinceMillis() >= wallMillis
+                        && it.emptySinceMillis() <= roundedMillis
+                        && it.emptySinceMillis() != 0)
+                .isEmpty()) {
+            boolean isEmpty = group.map(ConsumerGroup::isEmpty).orElse(true);
+            decision.emit(GroupRecords.group(
+                    name, group.map(ConsumerGroup::epoch).orElse(0L), 0, isEmpty ? roundedMillis : 0));
         }
         emptySince.put(name, decision.nowMillis);
     }

@@ -110,6 +110,20 @@ class GroupAgeingTest {
     }
 
     @Test
+    void ageIncludesADowntimeThatStartsAtOnce() {
+        commit("standalone", NEW, "new");
+        commit("left", NEW, "new");
+        join("left", "new");
+        send(GroupFixtures.leave("left", "member", false));
+        wall += 8 * DAY;
+        machine = load();
+
+        run(2 * MINUTE);
+
+        assertThat(log.groups()).isEmpty();
+    }
+
+    @Test
     void groupFromAClockThatWasAheadStillExpires() {
         wall += 3_650 * DAY;
         machine = load();
@@ -131,7 +145,7 @@ class GroupAgeingTest {
             send(GroupFixtures.leave("g" + i, "member", false));
             run(100);
         }
-        run(11 * MINUTE);
+        run(12 * MINUTE);
         assertThat(log.groups()).isEmpty();
     }
 }

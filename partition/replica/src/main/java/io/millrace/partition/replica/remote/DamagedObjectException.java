@@ -28,6 +28,11 @@ public final class DamagedObjectException extends IOException {
         return url;
     }
 
+    /** Returns what is wrong with the object, such as "is missing". */
+    public String problem() {
+        return problem;
+    }
+
     /** Returns the same failure for an object that the leader is about to rebuild, so that a retry does help. */
     public DamagedObjectException asRepairable() {
         return new DamagedObjectException(url, problem, true);
