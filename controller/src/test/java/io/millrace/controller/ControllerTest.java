@@ -649,7 +649,7 @@ class ControllerTest {
                 2,
                 List.of(List.of(1, 2), List.of(1, 2), List.of(2, 1), List.of(2, 1), List.of(1, 2), List.of(2, 1))));
         ControllerReply.ReplicasPlanned plan = rebalance(controller, ControllerCommand.RebalanceReplicas.Mode.DRY_RUN);
-        assertThat(plan.moves()).hasSize(6);
+        assertThat(plan.moves()).hasSize(7); // the last one only changes a preferred leader
         assertThat(plan.recommended()).isTrue();
         advanceSeconds(1);
         metadata.expectNoMessage();

@@ -289,8 +289,12 @@ public final class ReplicaBalancer {
         while (!chain.isEmpty() && chain.stream().allMatch(change -> changedPartitions.add(change.partition()))) {
             BrokerUsage source = brokers.get(chain.get(chain.size() - 1).from());
             BrokerUsage destination = brokers.get(chain.get(0).to());
-            String reason = "broker " + source.id + " is the preferred leader of " + source.preferred
-                    + " partitions, broker " + destination.id + " of " + destination.preferred + "; no data is copied";
+            String reason = "broker " + source.id + " is the preferred leader of "
+                    + (source.preferredWith(0) > destination.preferredWith(1)
+                            ? source.preferred + " partitions, broker " + destination.id + " of "
+                                    + destination.preferred
+                            : "more of the topic than broker " + destination.id)
+                    + "; no data is copied";
             for (PreferredLeaders.LeaderChange change : chain) {
                 if (moves.size() == movesMax) {
                     return;

@@ -185,7 +185,7 @@ class TieredReadersTest {
         assertThat(cli("backup create --to " + backup)).contains("30 records");
         assertThat(cli("topic describe intact"))
                 .contains("Tiered to file:")
-                .containsPattern("LAG\n0 +4 +4 +\\d+ +[1-9]");
+                .containsPattern("COPIED\n0 +4 +4 +\\d+ +[1-9]");
         assertThat(cli("topic describe intact --json")).contains("\"remoteUrl\":\"file:", "\"localStartOffset\":4");
         assertThat(cli("topic describe local")).doesNotContain("Tiered");
         assertThat(List.of("bytes", "pending_bytes", "uploaded_bytes_total")).allMatch(name -> metric(name) > 0);
