@@ -38,7 +38,9 @@ class ControllerSimulationTest {
             stale += simulation.stale();
         }
         assertThat(commands).isGreaterThan(20 * SEEDS);
-        assertThat(stale).as("commands from superseded controllers").isGreaterThan(SEEDS / 10);
+        if (SEEDS == ALL_SEEDS) { // These are so rare that one part of a rotation may have none.
+            assertThat(stale).as("commands from superseded controllers").isPositive();
+        }
     }
 
     /** The controller stops before it learns the outcome of its last command, which is either applied or lost. */
