@@ -697,6 +697,7 @@ class ControllerTest {
         MetadataReplica.Propose more = nextProposal();
         assertThat(reassignmentsOf(more).partitions())
                 .as("resumes even though no reassignment was in progress")
+                .filteredOn(move -> move.target().contains(3)) // a change of the preferred leader has no limit
                 .hasSize(2);
         commit(more);
 
@@ -704,9 +705,8 @@ class ControllerTest {
         assertThat(describe(next).replicaBalance()).doesNotContain("rebalancing");
         MetadataReplica.Propose rollback = nextProposal();
         assertThat(reassignmentsOf(rollback).partitions())
-                .hasSize(2)
                 .extracting(move -> move.target())
-                .isEqualTo(reassignmentsOf(more).partitions().stream()
+                .containsExactlyInAnyOrderElementsOf(reassignmentsOf(more).partitions().stream()
                         .map(move -> committed.topic(move.topic()).orElseThrow().replicas(move.partition()))
                         .toList());
         commit(rollback);
