@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * The rules that keep the last attempt of a message apart from other messages. A consumer that fails, hangs or crashes
  * does so for everything that it holds, so a last attempt goes only to a member without leases, which then gets nothing
  * else. One busy member at a time gets no messages, so that it becomes idle. Not stored: a new coordinator starts again.
+ *
+ * <p>A consumer may be waiting for more messages before it settles any. One that has been refused for longer than a lease
+ * is therefore served without isolation, until it has no leases or no last attempts are left.
  */
 final class LastAttempts {
     /** What a member may acquire. */
@@ -29,6 +32,9 @@ final class LastAttempts {
     /** Oldest first. */
     private final Map<String, Long> suspectUntilMillis = new LinkedHashMap<>();
 
+    /** Since when each member gets nothing, or would get nothing if the wait had no limit. Oldest first. */
+    private final Map<String, Long> refusedSinceMillis = new LinkedHashMap<>();
+
     private @Nullable String draining;
     private long drainUntilMillis;
 
@@ -39,6 +45,15 @@ final class LastAttempts {
 
     /** @param selects whether the request can take messages of a partition now */
     Offer offer(String memberId, Predicate<PartitionKey> selects) {
+        Offer isolated = isolatedOffer(memberId, selects);
+        long refusedMillis = context.nowMillis - refusedSinceMillis.getOrDefault(memberId, context.nowMillis);
+        if (isolated != Offer.NOTHING || refusedMillis <= state.settings.leaseMillis()) {
+            return isolated;
+        }
+        return wantsOne(memberId, selects) ? Offer.LAST_ATTEMPT : Offer.OTHER_MESSAGES;
+    }
+
+    private Offer isolatedOffer(String memberId, Predicate<PartitionKey> selects) {
         MessageIndex index = state.index();
         if (index.holdsLastAttempt(memberId)) {
             return Offer.NOTHING;
@@ -55,6 +70,12 @@ final class LastAttempts {
             boolean busy = state.index().holdsLeases(memberId);
             draining = busy ? memberId : null;
             drainUntilMillis = context.nowMillis + DRAIN_MILLIS;
+        }
+        if (isolatedOffer(memberId, selects) == Offer.NOTHING) {
+            refusedSinceMillis.putIfAbsent(memberId, context.nowMillis);
+            evictOldest(refusedSinceMillis);
+        } else {
+            refusedSinceMillis.remove(memberId);
         }
     }
 
@@ -75,9 +96,13 @@ final class LastAttempts {
             String memberId = leased.delivery.getMemberId();
             suspectUntilMillis.remove(memberId);
             suspectUntilMillis.put(memberId, context.nowMillis + (long) SUSPECT_LEASES * state.settings.leaseMillis());
-            if (suspectUntilMillis.size() > context.limits.membersMax()) {
-                suspectUntilMillis.remove(suspectUntilMillis.keySet().iterator().next());
-            }
+            evictOldest(suspectUntilMillis);
+        }
+    }
+
+    private void evictOldest(Map<String, Long> byMember) {
+        if (byMember.size() > context.limits.membersMax()) {
+            byMember.remove(byMember.keySet().iterator().next());
         }
     }
 

@@ -232,6 +232,22 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void consumerThatWaitsForAFullBatchIsRefusedForOnlyOneLease() {
+        produce(0, 10);
+        join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
+        acquire("a", 2);
+        settle("a", Action.RELEASE, 0);
+        for (int i = 0; i < 2; i++) {
+            assertThat(acquire("a", 10)).isEmpty();
+            settle("a", Action.RENEW, 1);
+            advance(15_001);
+        }
+
+        assertThat(acquire("a", 10)).containsExactly(0L);
+        assertThat(acquire("a", 10)).hasSize(8);
+    }
+
+    @Test
     void hungConsumerWithCreditsGetsNoLastAttempt() {
         produce(0, 2);
         join(Map.of("max.retries", "1", "retry.backoff.ms", "0"));
