@@ -303,6 +303,12 @@
         <artifactId>nimbus-jose-jwt</artifactId>
         <version>10.10</version>
       </dependency>
+      <!-- The persistent map of topics, so that a change of the metadata does not copy all of them. -->
+      <dependency>
+        <groupId>org.pcollections</groupId>
+        <artifactId>pcollections</artifactId>
+        <version>4.0.2</version>
+      </dependency>
       <!-- The token buckets of quotas, reassignments and compaction. -->
       <dependency>
         <groupId>com.bucket4j</groupId>

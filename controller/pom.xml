@@ -23,6 +23,10 @@
       <groupId>io.millrace</groupId>
       <artifactId>millrace-partition</artifactId>
     </dependency>
+    <dependency>
+      <groupId>org.pcollections</groupId>
+      <artifactId>pcollections</artifactId>
+    </dependency>
     <!-- The simulator of Raft groups. -->
     <dependency>
       <groupId>io.millrace</groupId>

@@ -24,6 +24,7 @@ import io.millrace.controller.leaders.LeaderTransferActor;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataInvariants;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.SecurityMetadata;
@@ -35,21 +36,23 @@ import io.millrace.controller.reassignment.AutoChangeScheduler;
 import io.millrace.controller.reassignment.ReplicaBalanceManager;
 import io.millrace.partition.routing.PeerRouter;
 import java.time.Clock;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cluster's controller actor. It takes one request at a time, lets {@link ControllerDecisions} decide, commits the
+ * The cluster's controller actor. It takes the requests in order, lets {@link ControllerDecisions} decide, commits the
  * resulting command to the metadata log, and responds. When no request is waiting, it makes the automatic changes of
  * {@link AutoChangeScheduler}.
  *
- * <p>It decides only while it holds the controller epoch ({@link EpochClaim}), no other proposal is in flight, and the
- * local metadata includes all of its earlier decisions. Requests wait in the {@link RequestQueue} while the controller
- * is claiming an epoch, and are rejected while it is deposed.
+ * <p>It decides only while it holds the controller epoch ({@link EpochClaim}). Changes of different topics are in
+ * flight together, as a {@link ProposalRound}. The next round starts when the local metadata includes them. Requests wait
+ * in the {@link RequestQueue} while the controller is claiming an epoch, and are rejected while it is deposed.
  */
 public final class Controller extends AbstractBehavior<ControllerCommand> {
 
@@ -99,8 +102,14 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     private final AutoChangeScheduler autoChanges;
     private final ActorRef<MetadataView.State> metadataSubscriber;
 
-    /** The index of the latest decision. The local metadata must reach it before the next decision. */
+    /** The index of the latest decision. The local metadata must reach it before the next round. */
     private long decidedIndex;
+
+    /** The latest round. It lasts while requests are in flight. */
+    private @Nullable ProposalRound round;
+
+    /** Whether a proposal of that round has an unknown outcome, so that a new epoch must fence it. */
+    private boolean mustReclaim;
 
     /**
      * Creates a controller, to be run as a cluster singleton by {@link ControllerSingleton}.
@@ -273,6 +282,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
 
     private void abandonPendingWork(String reason) {
         requests.failAll(reason);
+        mustReclaim = false;
         autoChanges.clearInFlight();
     }
 
@@ -295,59 +305,75 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     }
 
     private void decideNext() {
-        while (epochClaim.isActive() && !requests.isBlocked() && !autoChanges.hasInFlight()) {
-            // Read the view once. Another thread may replace the metadata, and the command takes its epoch from it.
-            ClusterMetadata metadata = view.current();
-            if (metadata.appliedIndex() < decidedIndex) {
+        // An earlier claim would also fence the rest of the round.
+        if (mustReclaim && !requests.hasInFlight()) {
+            mustReclaim = false;
+            epochClaim.claim();
+        }
+        while (epochClaim.isActive() && !requests.isBackingOff() && !autoChanges.hasInFlight()) {
+            RequestQueue.Entry next = requests.peek();
+            if (round == null || !requests.hasInFlight()) {
+                // Read the view once. Another thread may replace the metadata, and the command takes its epoch from it.
+                ClusterMetadata metadata = view.current();
+                if (metadata.appliedIndex() < decidedIndex) {
+                    return;
+                }
+                if (metadata.controllerEpoch() != epochClaim.epoch()) {
+                    epochClaim.depose(metadata.controllerEpoch());
+                    return;
+                }
+                if (next == null) {
+                    autoChanges.checkIfDue(metadata, () -> liveBrokers(metadata));
+                    return;
+                }
+                LiveBrokers live = liveBrokers(metadata);
+                round = new ProposalRound(metadata, live, () -> weights(metadata, live));
+            } else if (next == null || !round.admits(next.request())) {
                 return;
             }
-            if (metadata.controllerEpoch() != epochClaim.epoch()) {
-                epochClaim.depose(metadata.controllerEpoch());
-                return;
-            }
-            RequestQueue.Entry next = requests.poll();
-            if (next == null) {
-                autoChanges.checkIfDue(metadata, () -> liveBrokers(metadata));
-                return;
-            }
-            ControllerResult result = checkInvariants(decide(next.request(), metadata), metadata);
-            if (result instanceof ControllerResult.Submit submit) {
-                requests.markInFlight(next, submit.plan());
-                proposer.propose(next.id(), submit.command());
-            } else if (result instanceof ControllerResult.Respond respond) {
-                requests.complete(next, respond.reply());
-            } else {
-                throw new IllegalStateException("Unhandled result: " + result);
-            }
+            handle(requests.remove(), round);
         }
     }
 
-    /** Replaces a proposal that would break an invariant with an error. */
-    private ControllerResult checkInvariants(ControllerResult result, ClusterMetadata metadata) {
+    private void handle(RequestQueue.Entry entry, ProposalRound current) {
+        ControllerResult result = decide(entry.request(), current);
         if (result instanceof ControllerResult.Submit submit) {
-            ClusterMetadata after = metadata.apply(metadata.appliedIndex() + 1, submit.command())
-                    .next();
-            Optional<String> broken = MetadataInvariants.brokenBy(metadata, after);
-            if (broken.isPresent()) {
-                String problem = "The change was not made, because it would break the invariant that " + broken.get()
-                        + ". Please report this as a bug";
-                getContext().getLog().error("{}", problem);
-                return new ControllerResult.Respond(new ControllerReply.Rejected(problem));
-            }
+            propose(entry, submit, current);
+        } else if (result instanceof ControllerResult.Respond respond) {
+            requests.complete(entry, respond.reply());
+        } else {
+            throw new IllegalStateException("Unhandled result: " + result);
         }
-        return result;
     }
 
-    private ControllerResult decide(ControllerCommand.Request request, ClusterMetadata metadata) {
+    /** Responds with an error instead if the command would break an invariant. */
+    private void propose(RequestQueue.Entry entry, ControllerResult.Submit submit, ProposalRound current) {
+        MetadataCommand command = submit.command();
+        ClusterMetadata before = current.metadata();
+        ClusterMetadata after = before.apply(before.appliedIndex() + 1, command).next();
+        Optional<String> broken = MetadataInvariants.brokenBy(before, after);
+        if (broken.isPresent()) {
+            String problem = "The change was not made, because it would break the invariant that " + broken.get()
+                    + ". Please report this as a bug";
+            getContext().getLog().error("{}", problem);
+            requests.complete(entry, new ControllerReply.Rejected(problem));
+        } else {
+            current.add(entry.request(), command, after);
+            requests.markInFlight(entry, submit.plan());
+            proposer.propose(entry.id(), command);
+        }
+    }
+
+    private ControllerResult decide(ControllerCommand.Request request, ProposalRound current) {
+        ClusterMetadata metadata = current.metadata();
         if (request instanceof ControllerCommand.OnBehalfOf client) {
             return confirms.test(client.grant(), metadata.security())
-                    ? decide(client.request(), metadata)
+                    ? decide(client.request(), current)
                     : new ControllerResult.Respond(new ControllerReply.NotAuthorized(client.grant()));
         }
-        LiveBrokers live = liveBrokers(metadata);
         return request instanceof ControllerCommand.RebalanceReplicas rebalance
-                ? replicaBalance.decide(rebalance.mode(), metadata, live, weights(metadata, live))
-                : decisions.decide(request, metadata, live, () -> weights(metadata, live));
+                ? replicaBalance.decide(rebalance.mode(), metadata, current.live(), current.weights())
+                : decisions.decide(request, metadata, current.live(), current::weights);
     }
 
     /** Ignores an outcome that arrives after its proposal has timed out or was abandoned. */
@@ -368,6 +394,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
 
     private void onRequestOutcome(RequestQueue.InFlight proposed, ProposalOutcome outcome) {
         RequestQueue.Entry entry = proposed.entry();
+        Objects.requireNonNull(round).close();
         if (outcome instanceof ProposalOutcome.Applied applied) {
             decidedIndex = Math.max(decidedIndex, applied.index());
             backoff.reset();
@@ -375,20 +402,16 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             requests.complete(entry, replyFor(applied, proposed.plan()));
             deposeIfFenced(applied);
         } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
-            onUnknownOutcome(entry);
+            requests.complete(entry, new ControllerReply.OutcomeUnknown());
+            mustReclaim = true;
         } else if (outcome instanceof ProposalOutcome.ReplicaFailed failed) {
             requests.complete(
                     entry,
                     new ControllerReply.Unavailable("the controller's metadata replica failed: " + failed.problem()));
         } else {
             // No leader, or a full queue. The command was not appended, so decide again until the request expires.
-            requests.retryAfter(entry, backoff.nextDelay());
+            requests.retryAfter(entry, backoff);
         }
-    }
-
-    private void onUnknownOutcome(RequestQueue.Entry entry) {
-        requests.complete(entry, new ControllerReply.OutcomeUnknown());
-        epochClaim.claim();
     }
 
     private static ControllerReply replyFor(ProposalOutcome.Applied applied, Optional<ControllerReply.Plan> plan) {
@@ -407,7 +430,8 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     private Behavior<ControllerCommand> onRequestExpired(RequestQueue.Expired expired) {
         Optional<RequestQueue.InFlight> proposed = requests.removeInFlight(expired.id());
         if (proposed.isPresent()) {
-            onUnknownOutcome(proposed.get().entry());
+            onRequestOutcome(proposed.get(), new ProposalOutcome.OutcomeUnknown(expired.id()));
+            decideNext();
         } else if (epochClaim.phase() == EpochClaim.Phase.CLAIMING || requests.isBackingOff()) {
             requests.failWaiting(expired.id(), "no majority of the metadata quorum could be reached in time");
         } else {

@@ -8,14 +8,17 @@ import io.millrace.controller.config.ControllerSettings;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The bounded queue of requests that the controller has not responded to yet, with a timeout for each. At most one
- * request is in flight, which means that its command was proposed and the outcome is pending.
+ * The bounded queue of requests that the controller has not responded to yet, with a timeout for each. A request is
+ * in flight if its command was proposed and the outcome is pending.
  *
  * <p>Confined to the {@link Controller} actor.
  */
@@ -25,7 +28,7 @@ final class RequestQueue {
     record Entry(long id, ControllerCommand.Request request) {}
 
     /**
-     * The request in flight.
+     * A request in flight.
      *
      * @param plan the response to send if the command is applied, where the command's result is not enough
      */
@@ -45,7 +48,11 @@ final class RequestQueue {
     private final BiConsumer<ControllerCommand.Request, ControllerReply> beforeResponse;
 
     private final Deque<Entry> waiting = new ArrayDeque<>();
-    private @Nullable InFlight inFlight;
+    private final Map<Long, InFlight> inFlight = new LinkedHashMap<>();
+
+    /** The number of requests with each reply address. Every caller asks for its own twice a second. */
+    private final Map<ActorRef<ControllerReply>, Integer> callers = new HashMap<>();
+
     private boolean backingOff;
 
     /** @param beforeResponse called with every response before it is sent */
@@ -68,6 +75,7 @@ final class RequestQueue {
         }
         Entry entry = new Entry(ids.getAsLong(), request);
         waiting.add(entry);
+        callers.merge(request.replyTo(), 1, Integer::sum);
         long timeoutMillis =
                 Math.min(request.timeoutMillis(), settings.requestTimeoutMax().toMillis());
         timers.startSingleTimer(new Expired(entry.id()), Duration.ofMillis(Math.max(1, timeoutMillis)));
@@ -79,30 +87,32 @@ final class RequestQueue {
         respond(request, new ControllerReply.Unavailable(reason));
     }
 
+    /** Returns the oldest waiting request. */
+    @Nullable Entry peek() {
+        return waiting.peek();
+    }
+
     /** Removes the oldest waiting request. The caller must complete it or mark it as in flight. */
-    @Nullable Entry poll() {
-        return waiting.poll();
+    Entry remove() {
+        return waiting.remove();
     }
 
     void markInFlight(Entry entry, Optional<ControllerReply.Plan> plan) {
-        inFlight = new InFlight(entry, plan);
+        inFlight.put(entry.id(), new InFlight(entry, plan));
     }
 
-    /** Removes the request in flight if it has this id. The caller must complete it or retry it. */
+    /** Removes the request in flight with this id. The caller must complete it or retry it. */
     Optional<InFlight> removeInFlight(long id) {
-        InFlight current = inFlight;
-        if (current == null || current.entry().id() != id) {
-            return Optional.empty();
-        }
-        inFlight = null;
-        return Optional.of(current);
+        return Optional.ofNullable(inFlight.remove(id));
     }
 
-    /** Returns a request to the head of the queue and blocks the queue for the delay. Its timeout keeps running. */
-    void retryAfter(Entry entry, Duration delay) {
+    /** Returns a request to the head of the queue and blocks the queue for a delay. Its timeout keeps running. */
+    void retryAfter(Entry entry, ProposalBackoff backoff) {
         waiting.addFirst(entry);
-        backingOff = true;
-        timers.startSingleTimer(BackoffElapsed.INSTANCE, delay);
+        if (!backingOff) {
+            backingOff = true;
+            timers.startSingleTimer(BackoffElapsed.INSTANCE, backoff.nextDelay());
+        }
     }
 
     void onBackoffElapsed() {
@@ -111,6 +121,7 @@ final class RequestQueue {
 
     void complete(Entry entry, ControllerReply reply) {
         timers.cancel(new Expired(entry.id()));
+        callers.computeIfPresent(entry.request().replyTo(), (caller, count) -> count == 1 ? null : count - 1);
         respond(entry.request(), reply);
     }
 
@@ -122,12 +133,10 @@ final class RequestQueue {
         });
     }
 
-    /** Responds with {@code OutcomeUnknown} to the request in flight, and with {@code Unavailable} to all others. */
+    /** Responds with {@code OutcomeUnknown} to the requests in flight, and with {@code Unavailable} to all others. */
     void failAll(String reason) {
-        if (inFlight != null) {
-            complete(inFlight.entry(), new ControllerReply.OutcomeUnknown());
-            inFlight = null;
-        }
+        inFlight.values().forEach(proposed -> complete(proposed.entry(), new ControllerReply.OutcomeUnknown()));
+        inFlight.clear();
         for (Entry entry = waiting.poll(); entry != null; entry = waiting.poll()) {
             complete(entry, new ControllerReply.Unavailable(reason));
         }
@@ -135,9 +144,8 @@ final class RequestQueue {
         backingOff = false;
     }
 
-    /** Returns whether a request is in flight or backing off, so that nothing else may be decided. */
-    boolean isBlocked() {
-        return inFlight != null || backingOff;
+    boolean hasInFlight() {
+        return !inFlight.isEmpty();
     }
 
     boolean isBackingOff() {
@@ -150,10 +158,7 @@ final class RequestQueue {
 
     /** Returns whether a request with this reply address is waiting or in flight. */
     boolean contains(ActorRef<ControllerReply> replyTo) {
-        if (inFlight != null && inFlight.entry().request().replyTo().equals(replyTo)) {
-            return true;
-        }
-        return waiting.stream().anyMatch(entry -> entry.request().replyTo().equals(replyTo));
+        return callers.containsKey(replyTo);
     }
 
     private void respond(ControllerCommand.Request request, ControllerReply reply) {

@@ -11,6 +11,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.Grant;
+import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
@@ -250,7 +251,7 @@ class ControllerTest {
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         // queued behind the first request
-        controller.tell(new ControllerCommand.DeleteTopic("returns", 0, 10_000, other.getRef()));
+        controller.tell(new ControllerCommand.DeleteTopic("orders", 0, 10_000, other.getRef()));
         controller.tell(new ControllerCommand.FindRequest(replies.getRef(), replies.getRef()));
         controller.tell(new ControllerCommand.FindRequest(other.getRef(), other.getRef()));
         awaitHandled();
@@ -293,8 +294,8 @@ class ControllerTest {
     void nextDecisionWaitsUntilThePreviousOneIsAppliedLocally() {
         activate(1, 2, 3);
         create("first", 10_000);
-        create("second", 10_000);
         commitElsewhere(nextProposal());
+        create("second", 10_000);
         replies.expectMessageClass(ControllerReply.TopicCreated.class);
         awaitHandled();
         metadata.expectNoMessage();
@@ -302,6 +303,82 @@ class ControllerTest {
         publish();
         commit(nextProposal());
         replies.expectMessageClass(ControllerReply.TopicCreated.class);
+    }
+
+    @Test
+    void changesOfDifferentTopicsAreInFlightTogetherAndPlacedEvenly() {
+        activate(1, 2, 3);
+        List.of("a", "b", "c").forEach(topic -> create(topic, 10_000));
+
+        List.of(nextProposal(), nextProposal(), nextProposal()).forEach(this::commit);
+
+        assertThat(replies.receiveSeveralMessages(3)).hasOnlyElementsOfType(ControllerReply.TopicCreated.class);
+        assertThat(List.of(1, 2, 3)).allMatch(broker -> committed.replicasOn(broker) == 2);
+    }
+
+    @Test
+    void otherChangesNeitherJoinARoundNorAreOvertaken() {
+        activate(1, 2, 3);
+        create("a", 10_000);
+        register(4);
+        create("b", 10_000);
+
+        for (Class<?> type : List.of(MetadataCommand.CreateTopic.class, MetadataCommand.RegisterBroker.class)) {
+            MetadataReplica.Propose only = nextProposal();
+            assertThat(only.command()).isInstanceOf(type);
+            awaitHandled();
+            metadata.expectNoMessage();
+            commit(only);
+        }
+        assertThat(nextProposal().command()).isInstanceOf(MetadataCommand.CreateTopic.class);
+    }
+
+    @Test
+    void creationsInFlightCountAgainstTheirOwnersShare() {
+        activate(1, 2, 3);
+        var share = new PartitionAllowance("User:ann", 3);
+        for (String topic : List.of("a", "b")) {
+            controller.tell(new ControllerCommand.CreateTopic(
+                    topic, 2, 1, List.of(), Map.of(), share, false, 10_000, replies.getRef()));
+        }
+
+        replies.expectMessage(new ControllerReply.InvalidPartitions(2, 1));
+    }
+
+    @Test
+    void timeoutOfOneProposalDoesNotFenceTheRestOfItsRound() {
+        activate(1, 2, 3);
+        create("impatient", 500);
+        create("patient", 10_000);
+        MetadataReplica.Propose late = nextProposal();
+        MetadataReplica.Propose other = nextProposal();
+
+        advance(SECOND);
+        replies.expectMessage(new ControllerReply.OutcomeUnknown());
+        create("next", 10_000);
+        awaitHandled();
+        metadata.expectNoMessage();
+        commit(other);
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
+        commit(nextClaim());
+        commit(late);
+        commit(nextProposal());
+
+        assertThat(committed.topics()).containsOnlyKeys("patient", "next");
+        assertThat(describe().phase()).isEqualTo("ACTIVE");
+    }
+
+    @Test
+    void roundWithoutAMetadataLeaderIsRepeatedAfterOneBackoff() {
+        activate(1, 2, 3);
+        List.of("a", "b", "c").forEach(topic -> create(topic, 10_000));
+        List.of(nextProposal(), nextProposal(), nextProposal())
+                .forEach(refused -> refused.replyTo().tell(new ProposalOutcome.NoLeader(refused.requestId())));
+
+        advance(SECOND);
+        List.of(nextProposal(), nextProposal(), nextProposal()).forEach(this::commit);
+
+        assertThat(committed.topics()).containsOnlyKeys("a", "b", "c");
     }
 
     @Test
@@ -431,7 +508,7 @@ class ControllerTest {
     void controllerStepsDownWhenItSeesANewerEpoch() {
         activate(1, 2, 3);
         create("orders", 10_000);
-        create("waiting", 10_000);
+        growOrders();
         MetadataReplica.Propose proposal = nextProposal();
         commit(new MetadataCommand.ClaimController(1, 2, "c"));
 
@@ -474,7 +551,7 @@ class ControllerTest {
     void stoppingRepliesToAllPendingRequests() {
         activate(1, 2, 3);
         create("orders", 10_000);
-        create("waiting", 10_000);
+        growOrders();
         nextProposal();
         controller.tell(ControllerCommand.Stop.INSTANCE);
 

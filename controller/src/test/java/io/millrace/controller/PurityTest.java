@@ -40,6 +40,7 @@ class PurityTest {
                     "java.util.function",
                     "java.util.regex",
                     "java.util.stream",
+                    "org.pcollections",
                     "com.fasterxml.jackson.annotation", // the type names of security changes
                     "org.jspecify..",
                     "com.google.errorprone.annotations..");

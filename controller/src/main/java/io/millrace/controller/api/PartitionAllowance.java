@@ -14,6 +14,9 @@ public record PartitionAllowance(String owner, long partitionsMax) {
 
     /** Returns how many partitions a topic may have, next to the owner's other topics. */
     public int remainingFor(String topic, ClusterMetadata metadata) {
+        if (equals(UNLIMITED)) {
+            return Integer.MAX_VALUE;
+        }
         long held = metadata.topics().values().stream()
                 .filter(other -> other.owner().equals(owner) && !other.name().equals(topic))
                 .mapToLong(TopicMetadata::partitionCount)

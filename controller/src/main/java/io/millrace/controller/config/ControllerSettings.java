@@ -70,7 +70,7 @@ public record ControllerSettings(
 
     public static final ControllerSettings DEFAULT = new ControllerSettings(
             ClusterMetadata.PARTITIONS_PER_TOPIC_MAX,
-            1_000,
+            4_000,
             Duration.ofMinutes(1),
             Duration.ofMillis(100),
             Duration.ofSeconds(2),

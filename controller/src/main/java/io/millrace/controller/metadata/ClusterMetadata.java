@@ -4,6 +4,7 @@ import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
@@ -15,6 +16,7 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
+import org.pcollections.TreePMap;
 
 /**
  * The cluster metadata after the log entry {@code appliedIndex}. It is an immutable value, and equal on all replicas
@@ -25,7 +27,8 @@ import java.util.stream.Collectors;
  * @param controllerId the broker that the current controller runs on
  * @param brokers all registered brokers by id, whether running or not
  * @param draining the brokers whose replicas are being reassigned to others
- * @param topics the topics by name
+ * @param topics the topics by name. The map is the same object until a topic changes. The map of another instance is
+ *     adopted as it is, so both must have the same defaults for topics.
  * @param brokerSettings the dynamic broker settings
  * @param rebalancing whether a replica rebalance is running; when it is stopped, its unfinished reassignments are
  *     reverted
@@ -73,10 +76,12 @@ public record ClusterMetadata(
     public ClusterMetadata {
         brokers = Collections.unmodifiableNavigableMap(new TreeMap<>(brokers));
         draining = Collections.unmodifiableNavigableSet(new TreeSet<>(draining));
-        InheritedSettings defaults = InheritedSettings.of(brokerSettings);
-        NavigableMap<String, TopicMetadata> inheriting = new TreeMap<>(topics);
-        inheriting.replaceAll((name, topic) -> topic.inheriting(defaults));
-        topics = Collections.unmodifiableNavigableMap(inheriting);
+        if (!(topics instanceof TreePMap)) {
+            InheritedSettings defaults = InheritedSettings.of(brokerSettings);
+            NavigableMap<String, TopicMetadata> inheriting = new TreeMap<>(topics);
+            inheriting.replaceAll((name, topic) -> topic.inheriting(defaults));
+            topics = TreePMap.fromSortedMap(inheriting);
+        }
     }
 
     /** Creates metadata without dynamic broker settings or a running rebalance. */
@@ -362,9 +367,9 @@ public record ClusterMetadata(
         if (topic == null || topic.id() != command.topicId()) {
             return reject(new MetadataResult.UnknownTopic(command.name()));
         }
-        NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
-        after.remove(topic.name());
-        return new Applied(withTopics(after), new MetadataResult.TopicDeleted(topic.name(), topic.id()));
+        return new Applied(
+                withTopics(sharedTopics().minus(topic.name())),
+                new MetadataResult.TopicDeleted(topic.name(), topic.id()));
     }
 
     /** Derives the ids from the entry's index, like topic ids, so that they are unique without any stored state. */
@@ -390,26 +395,25 @@ public record ClusterMetadata(
                     .computeIfAbsent(requested.topic(), unused -> new ArrayList<>())
                     .add(requested);
         }
-        NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
-        targetsByTopic.forEach((name, ofTopic) ->
-                after.computeIfPresent(name, (same, topic) -> topic.withTargets(ofTopic, appliedIndex)));
+        List<TopicMetadata> changed = new ArrayList<>();
+        targetsByTopic.forEach(
+                (name, targets) -> changed.add(topic(name).orElseThrow().withTargets(targets, appliedIndex)));
         return new Applied(
-                withTopics(after),
+                withChanged(changed),
                 new MetadataResult.Changed(command.partitions().size()));
     }
 
     /** Completes reassignments. Reports for superseded reassignments or deleted topics are ignored. */
     private Applied complete(MetadataCommand.CompleteReassignments command) {
-        NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
-        int completed = 0;
-        for (MetadataCommand.PartitionReassigned done : command.partitions()) {
-            TopicMetadata topic = after.get(done.topic());
-            if (topic != null && isPending(topic, done)) {
-                after.put(topic.name(), topic.withReassignmentCompleted(done.partition()));
-                completed++;
-            }
-        }
-        return new Applied(withTopics(after), new MetadataResult.Changed(completed));
+        NavigableMap<String, Set<Integer>> byTopic = new TreeMap<>();
+        command.partitions().stream().filter(this::isPending).forEach(done -> byTopic.computeIfAbsent(
+                        done.topic(), name -> new LinkedHashSet<>())
+                .add(done.partition()));
+        List<TopicMetadata> changed = new ArrayList<>();
+        byTopic.forEach(
+                (name, partitions) -> changed.add(topic(name).orElseThrow().withReassignmentsCompleted(partitions)));
+        int completed = byTopic.values().stream().mapToInt(Set::size).sum();
+        return new Applied(withChanged(changed), new MetadataResult.Changed(completed));
     }
 
     private Applied setBrokerState(MetadataCommand.SetBrokerState command) {
@@ -558,9 +562,21 @@ public record ClusterMetadata(
     }
 
     private ClusterMetadata withTopic(TopicMetadata topic) {
-        NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
-        after.put(topic.name(), topic);
+        return withChanged(List.of(topic));
+    }
+
+    private ClusterMetadata withChanged(List<TopicMetadata> changed) {
+        InheritedSettings defaults = inheritedSettings();
+        TreePMap<String, TopicMetadata> after = sharedTopics();
+        for (TopicMetadata topic : changed) {
+            after = after.plus(topic.name(), topic.inheriting(defaults));
+        }
         return withTopics(after);
+    }
+
+    /** Returns the topics as a map whose copies share their structure, so that a change takes logarithmic time. */
+    private TreePMap<String, TopicMetadata> sharedTopics() {
+        return (TreePMap<String, TopicMetadata>) topics;
     }
 
     private ClusterMetadata withTopics(NavigableMap<String, TopicMetadata> after) {
@@ -576,7 +592,10 @@ public record ClusterMetadata(
     }
 
     private ClusterMetadata withSettings(DynamicSettings after) {
-        return with(next -> next.brokerSettings = after);
+        return with(next -> {
+            next.brokerSettings = after;
+            next.topics = new TreeMap<>(topics); // The topics in a plain map inherit the new defaults.
+        });
     }
 
     private ClusterMetadata withQuorum(MetadataQuorum after) {

@@ -1,5 +1,8 @@
 package io.millrace.controller.metadata;
 
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -16,9 +19,13 @@ public final class MetadataInvariants {
 
     /** Returns an invariant that a change breaks. One that was already broken does not block further changes. */
     public static Optional<String> brokenBy(ClusterMetadata before, ClusterMetadata after) {
-        Set<String> broken = ofState(after, before);
+        List<TopicMetadata> changed = changedTopics(before, after);
+        boolean keepsBrokers =
+                after.brokers().keySet().containsAll(before.brokers().keySet());
+        Set<String> broken =
+                ofState(after, keepsBrokers ? changed : after.topics().values());
         if (!broken.isEmpty()) {
-            broken.removeAll(ofState(before, ClusterMetadata.EMPTY));
+            broken.removeAll(ofState(before, before.topics().values()));
         }
         check(broken, after.controllerEpoch() >= before.controllerEpoch(), "the controller epoch never falls");
         check(broken, after.featureLevel() >= before.featureLevel(), "the feature level never falls");
@@ -26,11 +33,11 @@ public final class MetadataInvariants {
                 broken,
                 before.clusterId().isEmpty() || after.clusterId().equals(before.clusterId()),
                 "the cluster id never changes");
-        for (TopicMetadata topic : after.topics().values()) {
+        for (TopicMetadata topic : changed) {
             TopicMetadata old = before.topics().get(topic.name());
             if (old == null) {
                 check(broken, topic.id() == after.appliedIndex(), "a topic's id is the index of its creation");
-            } else if (!old.equals(topic)) {
+            } else {
                 checkChange(broken, old, topic);
             }
         }
@@ -53,8 +60,23 @@ public final class MetadataInvariants {
         }
     }
 
-    /** Skips the topics that {@code checked} also has, unless a broker is gone. */
-    private static Set<String> ofState(ClusterMetadata metadata, ClusterMetadata checked) {
+    /** Returns the new and the altered topics. Both maps are sorted, so one pass over them is enough. */
+    private static List<TopicMetadata> changedTopics(ClusterMetadata before, ClusterMetadata after) {
+        List<TopicMetadata> changed = new ArrayList<>();
+        Iterator<TopicMetadata> earlier = before.topics().values().iterator();
+        TopicMetadata old = null;
+        for (TopicMetadata topic : after.topics().values()) {
+            while (earlier.hasNext() && (old == null || old.name().compareTo(topic.name()) < 0)) {
+                old = earlier.next();
+            }
+            if (!topic.equals(old)) {
+                changed.add(topic);
+            }
+        }
+        return changed;
+    }
+
+    private static Set<String> ofState(ClusterMetadata metadata, Collection<TopicMetadata> topics) {
         Set<String> broken = new TreeSet<>();
         Set<Integer> brokers = metadata.brokers().keySet();
         check(broken, brokers.containsAll(metadata.draining()), "only registered brokers are draining");
@@ -63,11 +85,7 @@ public final class MetadataInvariants {
                         broken,
                         broker.featureLevels().contains(metadata.featureLevel()),
                         "broker " + id + " supports the feature level"));
-        boolean keepsBrokers = brokers.containsAll(checked.brokers().keySet());
-        for (TopicMetadata topic : metadata.topics().values()) {
-            if (keepsBrokers && topic.equals(checked.topics().get(topic.name()))) {
-                continue;
-            }
+        for (TopicMetadata topic : topics) {
             boolean placed = true;
             for (int i = 0; i < topic.partitionCount(); i++) {
                 placed &= isPlacement(topic.replicas(i), brokers) && isPlacement(topic.targetReplicas(i), brokers);

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -265,31 +266,22 @@ public record TopicMetadata(
         return List.copyOf(former);
     }
 
-    /** Returns a copy in which the partition's reassignment is complete. */
-    TopicMetadata withReassignmentCompleted(int partition) {
-        Reassignment done = reassignment(partition).orElseThrow();
+    /** Returns a copy in which the reassignments of these partitions have completed, in this order. */
+    TopicMetadata withReassignmentsCompleted(Set<Integer> completed) {
         List<List<Integer>> moved = new ArrayList<>(partitions);
-        moved.set(partition, done.target().orElseThrow());
-        boolean isUniform = moved.stream()
-                .allMatch(replicas -> replicas.size() == moved.get(0).size());
-        return new TopicMetadata(
-                        name,
-                        id,
-                        uuid,
-                        isUniform ? moved.get(0).size() : replicationFactor,
-                        moved,
-                        settings,
-                        expansions,
-                        reassignments,
-                        owner)
-                .withReassignment(
-                        partition,
-                        new Reassignment(done.bootstrapReplicas(), Optional.empty(), done.cause(), done.index()));
-    }
-
-    private TopicMetadata withReassignment(int partition, Reassignment reassignment) {
         NavigableMap<Integer, Reassignment> after = new TreeMap<>(reassignments);
-        after.put(partition, reassignment);
-        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after, owner);
+        int factor = replicationFactor;
+        for (int partition : completed) {
+            Reassignment done = reassignment(partition).orElseThrow();
+            List<Integer> target = done.target().orElseThrow();
+            moved.set(partition, target);
+            after.put(
+                    partition,
+                    new Reassignment(done.bootstrapReplicas(), Optional.empty(), done.cause(), done.index()));
+            if (target.size() != factor && moved.stream().allMatch(replicas -> replicas.size() == target.size())) {
+                factor = target.size();
+            }
+        }
+        return new TopicMetadata(name, id, uuid, factor, moved, settings, expansions, after, owner);
     }
 }

@@ -98,11 +98,17 @@ public final class Placement {
                 if (leader != null) {
                     leaderCounts[leader]++;
                 }
-                int[] here = partition.stream()
-                        .filter(positions::containsKey)
-                        .mapToInt(positions::get)
-                        .toArray();
-                addLoad(here, weights.of(new PartitionKey(topic.id(), number)));
+                int[] here = new int[partition.size()];
+                int count = 0;
+                for (Integer broker : partition) {
+                    Integer at = positions.get(broker);
+                    if (at != null) {
+                        here[count++] = at;
+                    }
+                }
+                addLoad(
+                        count == here.length ? here : Arrays.copyOf(here, count),
+                        weights.of(new PartitionKey(topic.id(), number)));
             }
         }
         surplus = PreferredLeaders.surplus(

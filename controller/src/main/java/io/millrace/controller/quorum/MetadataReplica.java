@@ -65,7 +65,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     public static final String TOPIC = "__metadata";
 
     private static final Duration CHECK_MEMBERS_INTERVAL = Duration.ofMillis(500);
-    private static final int FORWARDED_TRACKED_MAX = 100;
+    private static final int FORWARDED_TRACKED_MAX = 512;
     private static final int READ_BYTES_MAX = 1 << 20;
 
     /** Returns the id of the metadata replica on a broker. */

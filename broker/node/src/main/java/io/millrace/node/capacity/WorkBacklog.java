@@ -22,11 +22,16 @@ public final class WorkBacklog {
 
     /** Counts a task, unless its tenant has used up its share. */
     public synchronized boolean tryAdd(Tenant tenant, long amount) {
-        boolean allowed = capacity.available(ownerOf(tenant)) > 0;
+        boolean allowed = available(tenant) > 0;
         if (allowed) {
             capacity.add(ownerOf(tenant), amount);
         }
         return allowed;
+    }
+
+    /** Returns what is left of a tenant's share. */
+    public long available(Tenant tenant) {
+        return capacity.available(ownerOf(tenant));
     }
 
     public void remove(Tenant tenant, long amount) {

@@ -533,6 +533,11 @@ public final class AdminApi {
         return Duration.ofMillis(timeouts.timeoutMillis(context, TIMEOUT));
     }
 
+    /** Returns how many changes of topics one request should start at once. It leaves room for the caller's others. */
+    public int concurrentChanges() {
+        return controllerClient.requestsAvailable() / 4;
+    }
+
     /** Returns the limit on automatic topic creations in progress. */
     public Capacity capacity() {
         return autoCreator.creations;

@@ -54,8 +54,8 @@ public final class ControllerClient {
     /** The limit on checks of the local metadata. One or two are normally enough, but the metadata may be stalled. */
     private static final int APPLIED_CHECKS_MAX = 400;
 
-    /** The limit on this broker's requests, well below the 1,000 that the controller queues for all brokers. */
-    static final int REQUESTS_MAX = 256;
+    /** The limit on this broker's requests, well below the 4,000 that the controller queues for all brokers. */
+    static final int REQUESTS_MAX = 1_024;
 
     private static final ApiError BUSY = new ClusterError.ControllerUnavailable(
             "the caller has used its fair share of the " + REQUESTS_MAX + " controller_requests; retry later");
@@ -348,6 +348,11 @@ public final class ControllerClient {
                     }
                     throw new ClusterError.ControllerUnavailable("the controller is not responding").asException();
                 });
+    }
+
+    /** Returns how many more requests the current tenant may have in flight. */
+    public int requestsAvailable() {
+        return (int) inFlight.available(Tenant.current());
     }
 
     public CapacityUsage usage() {

@@ -14,7 +14,7 @@ import java.util.function.LongSupplier;
  */
 public final class ControllerProxy {
     /** On overflow the oldest command is dropped, and its sender times out or repeats it. */
-    private static final int WAITING_MAX = 100;
+    private static final int WAITING_MAX = 1_024;
 
     /** How long a command without a timeout of its own is held. */
     private static final long WAIT_MILLIS_DEFAULT = 5_000;

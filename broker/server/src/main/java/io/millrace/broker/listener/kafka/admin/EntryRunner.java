@@ -23,7 +23,7 @@ import java.util.stream.IntStream;
  * deadline fails with REQUEST_TIMED_OUT. Thread-safe.
  */
 final class EntryRunner {
-    /** The controller decides one request at a time, so more would only fill its queue. */
+    /** The limit for entries that the controller or a coordinator handles one at a time. */
     static final int IN_FLIGHT_MAX = 8;
 
     /** The timeout of a request that has none. */
@@ -37,6 +37,7 @@ final class EntryRunner {
 
     private final KafkaRequest request;
     private final long deadlineNanos;
+    private final int inFlightMax;
 
     EntryRunner(KafkaRequest request) {
         this(request, 0);
@@ -44,6 +45,12 @@ final class EntryRunner {
 
     /** Starts the deadline. A timeout that is not positive selects the default. */
     EntryRunner(KafkaRequest request, int timeoutMillis) {
+        this(request, timeoutMillis, IN_FLIGHT_MAX);
+    }
+
+    /** @param inFlightMax a higher limit, for entries that are committed together */
+    EntryRunner(KafkaRequest request, int timeoutMillis, int inFlightMax) {
+        this.inFlightMax = Math.max(IN_FLIGHT_MAX, inFlightMax);
         this.request = request;
         this.deadlineNanos = System.nanoTime()
                 + TimeUnit.MILLISECONDS.toNanos(timeoutMillis > 0 ? timeoutMillis : DEFAULT_TIMEOUT_MILLIS);
@@ -78,7 +85,7 @@ final class EntryRunner {
         IntFunction<CompletionStage<Void>> start =
                 index -> one(all.get(index), step, failure).thenAccept(result -> results.set(index, result));
         // Each lane runs one entry at a time and then takes the next one, so a slow entry delays only its own lane.
-        CompletableFuture<?>[] lanes = new CompletableFuture<?>[Math.min(IN_FLIGHT_MAX, all.size())];
+        CompletableFuture<?>[] lanes = new CompletableFuture<?>[Math.min(inFlightMax, all.size())];
         for (int i = 0; i < lanes.length; i++) {
             CompletableFuture<Void> lane = new CompletableFuture<>();
             lanes[i] = lane;

@@ -88,12 +88,13 @@ final class TopicHandlers {
                     .asException();
         }
         Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatableTopic::name);
-        return new EntryRunner(request, data.timeoutMs())
+        return new EntryRunner(request, data.timeoutMs(), apis.admin().concurrentChanges())
                 .run(
                         EntryRunner.distinct(data.topics(), CreatableTopic::name),
                         (topic, context) -> {
                             requireUnique(topic.name(), duplicates);
-                            CreateTopicRequest creation = creation(topic);
+                            CreateTopicRequest creation =
+                                    creation(topic, data.topics().size());
                             boolean free = data.validateOnly() || existingPartitions(topic.name(), context) > 0;
                             return new MutationQuota(apis.quotas(), request, 6)
                                     .run(free ? 0 : partitionCount(topic), () -> apis.admin()
@@ -104,6 +105,11 @@ final class TopicHandlers {
                         (topic, error) -> notCreated(topic.name(), error, duplicates, request))
                 .thenApply(results -> new CreateTopicsResponseData()
                         .setTopics(new CreatableTopicResultCollection(results.iterator())));
+    }
+
+    /** As in Kafka, a large request returns when its changes are committed. Its elections could outlast its timeout. */
+    private static int leaderWaitMillis(int entries) {
+        return entries <= EntryRunner.IN_FLIGHT_MAX ? LEADER_WAIT_MILLIS : 0;
     }
 
     private int partitionCount(CreatableTopic topic) {
@@ -149,12 +155,12 @@ final class TopicHandlers {
                 : Optional.empty();
     }
 
-    private static CreateTopicRequest creation(CreatableTopic topic) {
+    private static CreateTopicRequest creation(CreatableTopic topic, int entries) {
         CreateTopicRequest.Builder creation = CreateTopicRequest.newBuilder()
                 .setName(topic.name())
                 .setPartitions(topic.numPartitions())
                 .setReplicationFactor(topic.replicationFactor())
-                .setLeaderWaitMillis(LEADER_WAIT_MILLIS);
+                .setLeaderWaitMillis(leaderWaitMillis(entries));
         if (!topic.assignments().isEmpty()
                 && (topic.numPartitions() != DEFAULT || topic.replicationFactor() != DEFAULT)) {
             throw new Refusal(
@@ -218,7 +224,7 @@ final class TopicHandlers {
                         data.topicNames().stream().map(name -> new DeleteTopicState().setName(name)))
                 .toList();
         Set<String> duplicates = EntryRunner.duplicates(topics, DeleteTopicState::toString);
-        return new EntryRunner(request, data.timeoutMs())
+        return new EntryRunner(request, data.timeoutMs(), apis.admin().concurrentChanges())
                 .run(
                         EntryRunner.distinct(topics, DeleteTopicState::toString),
                         (topic, context) -> {
@@ -272,7 +278,7 @@ final class TopicHandlers {
     CompletionStage<CreatePartitionsResponseData> createPartitions(
             CreatePartitionsRequestData data, KafkaRequest request) {
         Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatePartitionsTopic::name);
-        return new EntryRunner(request, data.timeoutMs())
+        return new EntryRunner(request, data.timeoutMs(), apis.admin().concurrentChanges())
                 .change(
                         EntryRunner.distinct(data.topics(), CreatePartitionsTopic::name),
                         (topic, context) -> {
@@ -284,7 +290,10 @@ final class TopicHandlers {
                                                     .build(),
                                             context)
                                     .thenCompose(known -> {
-                                        var expansion = expansion(topic, known.getTopics(0));
+                                        var expansion = expansion(
+                                                topic,
+                                                known.getTopics(0),
+                                                data.topics().size());
                                         int added = topic.count()
                                                 - known.getTopics(0).getPartitionsCount();
                                         return new MutationQuota(apis.quotas(), request, 3)
@@ -304,7 +313,7 @@ final class TopicHandlers {
                 .thenApply(results -> new CreatePartitionsResponseData().setResults(results));
     }
 
-    private static AlterTopicRequest expansion(CreatePartitionsTopic topic, Topic current) {
+    private static AlterTopicRequest expansion(CreatePartitionsTopic topic, Topic current, int entries) {
         // The API accepts the current count, but Kafka's clients expect an error.
         if (topic.count() <= current.getPartitionsCount()) {
             throw new Refusal(
@@ -315,7 +324,7 @@ final class TopicHandlers {
         AlterTopicRequest.Builder expansion = AlterTopicRequest.newBuilder()
                 .setName(topic.name())
                 .setPartitions(topic.count())
-                .setLeaderWaitMillis(LEADER_WAIT_MILLIS);
+                .setLeaderWaitMillis(leaderWaitMillis(entries));
         if (topic.assignments() != null) {
             if (topic.assignments().isEmpty()) {
                 throw new Refusal(
