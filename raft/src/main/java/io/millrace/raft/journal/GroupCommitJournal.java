@@ -31,6 +31,7 @@ import scala.jdk.javaapi.FutureConverters;
 public final class GroupCommitJournal extends AsyncWriteJournal {
     private final Serialization serialization;
     private final Executor blocking;
+    private final boolean replaysOnlyLast;
     /** Completed exceptionally if the database could not be opened. */
     private final CompletableFuture<LevelDb> db = new CompletableFuture<>();
 
@@ -53,6 +54,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
      */
     public GroupCommitJournal(Config config) {
         File directory = new File(config.getString("dir"));
+        this.replaysOnlyLast = config.getBoolean("replay-only-last");
         this.serialization = SerializationExtension.get(context().system());
         this.blocking = context().system().dispatchers().lookup(config.getString("blocking-dispatcher"));
         try {
@@ -126,7 +128,8 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         return FutureConverters.asScala(CompletableFuture.runAsync(
                 () -> {
                     long[] left = {max};
-                    scan(key, Math.max(1, fromSequenceNr), (sequenceNr, event) -> {
+                    // Akka limits the range to the highest sequence number.
+                    scan(key, Math.max(1, replaysOnlyLast ? toSequenceNr : fromSequenceNr), (sequenceNr, event) -> {
                         if (sequenceNr > toSequenceNr || left[0]-- <= 0) {
                             return false;
                         }

@@ -545,12 +545,17 @@ public final class SegmentedLog implements Closeable {
         }
     }
 
-    /** Closes the log and durably deletes it together with its directory. */
-    public void delete() throws IOException {
+    /** Closes the files without flushing them, because the caller is about to delete them. */
+    public void abandon() throws IOException {
         closed = true;
         compacted.close();
         writer.close();
         reader.closeFiles();
+    }
+
+    /** Closes the log and durably deletes it together with its directory. */
+    public void delete() throws IOException {
+        abandon();
         delete(storage);
     }
 

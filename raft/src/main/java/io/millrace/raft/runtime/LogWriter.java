@@ -169,6 +169,11 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
 
         default void clearLossMark() throws IOException {}
 
+        /** Closes the log and deletes its files. */
+        default void delete(SegmentedLog log) throws IOException {
+            log.delete();
+        }
+
         /** Quarantines the log, which must be closed. */
         void quarantine() throws IOException;
     }
@@ -450,7 +455,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         log = null;
         if (open != null) {
             try {
-                open.delete();
+                location.delete(open);
             } catch (IOException | RuntimeException e) {
                 getContext().getLog().warn("Cannot delete the log's files yet", e);
             }

@@ -186,6 +186,13 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             LossMark.clear(context.disk().storageOf(group.id()));
         }
 
+        /** The disk renames the directory first, which needs one fsync instead of six. */
+        @Override
+        public void delete(SegmentedLog log) throws IOException {
+            log.abandon();
+            context.disk().delete(group.id());
+        }
+
         @Override
         public void quarantine() throws IOException {
             context.disk().quarantine(group.id());

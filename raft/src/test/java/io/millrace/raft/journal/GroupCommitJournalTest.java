@@ -110,10 +110,29 @@ class GroupCommitJournalTest {
         }
     }
 
+    @Test
+    void startingReplicaReadsOnlyItsLastEvent(@TempDir File directory) {
+        ActorSystem system = system(directory, "");
+        try {
+            JournalClient client = new JournalClient(system, GROUP_COMMIT_PLUGIN);
+            client.write("raft|a", 1, 250);
+            client.deleteUpTo("raft|a", 100);
+
+            assertThat(client.replay("raft|a", 1, Long.MAX_VALUE, Long.MAX_VALUE))
+                    .containsExactly("raft|a 250", "highest 250");
+        } finally {
+            TestKit.shutdownActorSystem(system);
+        }
+    }
+
     private static ActorSystem system(File directory) {
+        return system(directory, "millrace.journal.replay-only-last = off\n");
+    }
+
+    private static ActorSystem system(File directory, String settings) {
         return ActorSystem.create(
                 "journal",
-                ConfigFactory.parseString("millrace.journal.dir = \"" + directory + "\"")
+                ConfigFactory.parseString(settings + "millrace.journal.dir = \"" + directory + "\"")
                         .withFallback(ConfigFactory.load()));
     }
 
