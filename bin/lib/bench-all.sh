@@ -21,6 +21,7 @@ suite workloads 15 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megab
 suite failover 6 '--faults crash,freeze' '--faults crash' failover --seconds 20
 suite launch 1 '' '' launch
 suite restart 11 '' '--partitions 20' restart
+suite topics 3 '' '--topics 20' topics
 suite delayed 6 '--seconds 12' '--seconds 1 --messages 1000' delayed
 suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas

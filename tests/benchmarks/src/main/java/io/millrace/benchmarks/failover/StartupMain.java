@@ -21,9 +21,12 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ObjDoubleConsumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
@@ -38,7 +41,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The commands {@code bin/bench launch} and {@code bin/bench restart}. They run in Millrace's directory. */
+/** The commands {@code bin/bench launch}, {@code restart} and {@code topics}. They run in Millrace's directory. */
 @Command(
         name = "bin/bench",
         mixinStandardHelpOptions = true,
@@ -50,15 +53,18 @@ public final class StartupMain implements Callable<Integer> {
     private static final String MILLRACE = "millrace";
     private static final String KAFKA = "kafka";
     private static final int TIMEOUT_MILLIS = 900_000;
+    private static final int SENDERS = 100;
+    private static final double QUIET_CPU_PERCENT = 30;
 
     private enum Mode {
         LAUNCH,
-        RESTART
+        RESTART,
+        TOPICS
     }
 
     @Parameters(
-            paramLabel = "launch|restart",
-            description = "One new broker beside one of Kafka, or three brokers with existing partitions.")
+            paramLabel = "launch|restart|topics",
+            description = "One new broker, three brokers with existing partitions, or new topics on running brokers.")
     private Mode mode = Mode.LAUNCH;
 
     @Option(names = "--runs", paramLabel = "N", description = "Number of repetitions. Default: 3.")
@@ -66,6 +72,12 @@ public final class StartupMain implements Callable<Integer> {
 
     @Option(names = "--partitions", paramLabel = "N", description = "Partitions of 'restart'. Default: 10000.")
     private int partitions = 10_000;
+
+    @Option(names = "--topics", paramLabel = "N", description = "Topics of 'topics'. Default: 1000.")
+    private int topics = 1_000;
+
+    @Option(names = "--without", paramLabel = "SYSTEM", description = "Leave out 'millrace' or 'kafka'.")
+    private String without = "";
 
     @Option(names = "--kill", description = "Stop the brokers with SIGKILL before each restart.")
     private boolean kill;
@@ -101,15 +113,15 @@ public final class StartupMain implements Callable<Integer> {
         if (baseline != null) {
             systems.put("millrace-baseline", baseline);
         }
-        if (mode == Mode.LAUNCH) {
-            systems.put(KAFKA, Path.of("").toAbsolutePath());
+        systems.put(KAFKA, Path.of("").toAbsolutePath());
+        systems.remove(without);
+        if (mode != Mode.RESTART) {
             partitions = 1;
         }
         Map<String, FailoverCluster> clusters = new HashMap<>();
         List<String> order = new ArrayList<>(systems.keySet());
         // Run 0 is not counted. It warms up the client and the page cache, and creates the partitions for restarts.
-        for (int run = 0; run <= runs; run++) {
-
+        for (int run = 0; run <= (mode == Mode.TOPICS ? 0 : runs); run++) {
             for (String system : order) {
                 boolean isNew = mode == Mode.LAUNCH || run == 0;
                 if (isNew) {
@@ -117,7 +129,10 @@ public final class StartupMain implements Callable<Integer> {
                 }
                 FailoverCluster cluster = Objects.requireNonNull(clusters.get(system));
                 measure(system, run, cluster, isNew);
-                cluster.stop(kill || mode == Mode.LAUNCH || run == runs ? "KILL" : "TERM");
+                if (mode == Mode.TOPICS) {
+                    measureTopics(system, cluster);
+                }
+                cluster.stop(kill || mode != Mode.RESTART || run == runs ? "KILL" : "TERM");
             }
 
             Collections.rotate(order, 1);
@@ -161,10 +176,7 @@ public final class StartupMain implements Callable<Integer> {
             var unused = producer.partitionsFor(TOPIC); // Unlike a send, this throws if no broker responds.
             writeToAll(producer);
             String phase = run == 0 ? "setup" : mode.name().toLowerCase(Locale.ROOT);
-            ObjDoubleConsumer<String> record = (metric, value) -> {
-                log("%s %d, %s, %s: %.2f", phase, run, system, metric, value);
-                new SampleLog(out).add(phase, metric, system, run, value);
-            };
+            ObjDoubleConsumer<String> record = recorder(phase, system, run);
             record.accept("time, s", (System.nanoTime() - startNanos) / 1e9);
             ProcessUsage usage = ProcessUsage.of(cluster.pids());
             record.accept("broker CPU time, s", usage.cpuSeconds());
@@ -187,6 +199,69 @@ public final class StartupMain implements Callable<Integer> {
         }
     }
 
+    private ObjDoubleConsumer<String> recorder(String phase, String system, int run) {
+        return (metric, value) -> {
+            log("%s %d, %s, %s: %.2f", phase, run, system, metric, value);
+            new SampleLog(out).add(phase, metric, system, run, value);
+        };
+    }
+
+    /** Creates topics with one partition in one request, writes to each, and deletes them. Run 0 warms up. */
+    private void measureTopics(String system, FailoverCluster cluster) throws Exception {
+        Map<String, Object> settings = clientSettings(cluster);
+        settings.putAll(Map.of("retry.backoff.ms", 100, "retry.backoff.max.ms", 100));
+        for (int run = 0; run <= runs; run++) {
+            String prefix = "run" + run + "-";
+            List<String> names = IntStream.range(0, topics)
+                    .mapToObj(number -> prefix + number)
+                    .toList();
+            ObjDoubleConsumer<String> record = recorder(run == 0 ? "warm-up" : "topics", system, run);
+            try (Admin admin = Admin.create(settings)) {
+                var unused = admin.listTopics().names().get();
+                awaitQuiet(cluster);
+                long startNanos = System.nanoTime();
+                admin.createTopics(names.stream()
+                                .map(name -> new NewTopic(name, 1, (short) brokers()))
+                                .toList())
+                        .all()
+                        .get();
+                record.accept("create response, s", (System.nanoTime() - startNanos) / 1e9);
+                writeToEach(names, settings);
+                record.accept("create, s", (System.nanoTime() - startNanos) / 1e9);
+
+                awaitQuiet(cluster);
+                startNanos = System.nanoTime();
+                admin.deleteTopics(names).all().get();
+                while (admin.listTopics().names().get().stream().anyMatch(name -> name.startsWith(prefix))) {
+                    Thread.sleep(10);
+                }
+                record.accept("delete, s", (System.nanoTime() - startNanos) / 1e9);
+            }
+        }
+    }
+
+    /** A send blocks until the client has the topic's metadata. With many threads, they share those requests. */
+    private static void writeToEach(List<String> names, Map<String, Object> settings) throws Exception {
+        ExecutorService senders = Executors.newFixedThreadPool(SENDERS);
+        try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
+            List<Future<Future<?>>> writes = new ArrayList<>();
+            names.forEach(name -> writes.add(
+                    senders.submit(() -> producer.send(new ProducerRecord<>(name, 0, null, new byte[100])))));
+            for (Future<Future<?>> write : writes) {
+                write.get().get();
+            }
+        } finally {
+            senders.shutdownNow();
+        }
+    }
+
+    /** Waits for up to 20 s until the brokers have finished the work that the last step has left. */
+    private static void awaitQuiet(FailoverCluster cluster) throws Exception {
+        for (int seconds = 0; seconds < 20 && cpuPercent(cluster, 1_000) > QUIET_CPU_PERCENT; seconds++) {
+            DeviceUsage.sync();
+        }
+    }
+
     private void writeToAll(KafkaProducer<byte[], byte[]> producer) throws Exception {
         List<Future<?>> writes = new ArrayList<>();
         for (int partition = 0; partition < partitions; partition++) {
@@ -201,6 +276,10 @@ public final class StartupMain implements Callable<Integer> {
     private double idleCpuPercent(FailoverCluster cluster) throws InterruptedException {
         long millis = Math.max(500, partitions);
         Thread.sleep(3 * millis);
+        return cpuPercent(cluster, millis);
+    }
+
+    private static double cpuPercent(FailoverCluster cluster, long millis) throws InterruptedException {
         double before = ProcessUsage.of(cluster.pids()).cpuSeconds();
         Thread.sleep(millis);
         return 100 * (ProcessUsage.of(cluster.pids()).cpuSeconds() - before) / (millis / 1e3);
