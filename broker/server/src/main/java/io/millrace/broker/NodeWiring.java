@@ -63,7 +63,6 @@ import io.millrace.requests.health.ClusterClock;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.metrics.RequestMeters;
 import io.millrace.requests.tracing.OpenTelemetryWriteTracer;
-import java.nio.file.Files;
 import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
@@ -147,6 +146,7 @@ final class NodeWiring {
                 tiering,
                 this::replicaContext);
 
+        leaders.setOpener(replicas::open);
         this.gateway = startGateway();
         this.inspection = startInspection();
         this.quotas = createQuotas();
@@ -189,7 +189,11 @@ final class NodeWiring {
      * @param observer receives the leader changes that the local replicas see
      */
     void start(Consumer<LeaderObserved> observer) {
-        leaderObserver = observer;
+        leaderObserver = observer.andThen(observed -> {
+            if (observed.leader().isPresent()) {
+                replicas.openQueue().onLeaderKnown(observed.replica());
+            }
+        });
         PeerMessaging.of(context.getSystem()).start();
         replicas.metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
         startLoadReporter();
@@ -209,6 +213,7 @@ final class NodeWiring {
                         metadata,
                         () -> liveSettings.get().retention(),
                         replicas,
+                        replicas.openQueue(),
                         leaderDirectory,
                         controller,
                         resources.dataDirectory.replicas(),
@@ -247,9 +252,7 @@ final class NodeWiring {
     private void startDiskMonitors() {
         context.spawn(
                 DiskMonitor.create(
-                        settings.diskReserve(),
-                        () -> Files.getFileStore(resources.dataDirectory.path()).getUsableSpace(),
-                        diskReport),
+                        settings.diskReserve(), DiskMonitor.freeBytesOf(resources.dataDirectory.path()), diskReport),
                 "disk-watch",
                 logDispatcher());
         if (settings.scrubBytesPerSecond() > 0) {

@@ -23,10 +23,12 @@ import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.replica.PartitionActor;
+import io.millrace.partition.replica.PendingStatusRequests;
 import io.millrace.partition.replica.ReplicaSpec;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
@@ -77,6 +79,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private final PeerMessaging messaging;
     private final ActorRef<ReplicaMessage> metadataReplica;
     private final ReplicaSharding sharding;
+    private final ReplicaOpenQueue openQueue = new ReplicaOpenQueue();
 
     /**
      * Starts the actors, as children of {@code parent}. No replica runs before it is sent a message.
@@ -118,6 +121,10 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         return metadataReplica;
     }
 
+    public ReplicaOpenQueue openQueue() {
+        return openQueue;
+    }
+
     /** Completes when partitions can start on this broker. */
     public CompletableFuture<?> whenShardRunning() {
         return sharding.whenRunning();
@@ -127,6 +134,10 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     public boolean send(ReplicaId to, ReplicaMessage message) {
         if (to.brokerId() != settings.brokerId()) {
             return sendToPeer(to, message);
+        } else if (message instanceof PartitionCommand.GetStatus request && openQueue.isWaiting(to)) {
+            // A health check asks all replicas, and must not start them.
+            PendingStatusRequests.respond(request, PartitionStatus.notRunning(to, "RECOVERING", null, 0));
+            return true;
         } else if (!to.isMetadata()) {
             return sharding.send(to, message);
         }
@@ -157,6 +168,18 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         .filter(topic -> topic.id() == partition.topicId() && isAssignedLocally(topic, id))
                         .isPresent()
                 && send(id, command);
+    }
+
+    /** Starts a partition's replicas on all brokers, unless they are running. */
+    public void open(PartitionTarget partition) {
+        int number = partition.partition();
+        view.current()
+                .topic(partition.topic())
+                .filter(topic -> topic.id() == partition.topicId() && topic.hasPartition(number))
+                .ifPresent(topic -> topic.replicas(number)
+                        .forEach(broker -> send(
+                                new ReplicaId(topic.name(), topic.id(), number, broker),
+                                ReplicaMessage.Open.INSTANCE)));
     }
 
     @Override
@@ -195,11 +218,14 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 .filter(topic -> topic.id() == id.topicId() && isAssignedLocally(topic, id) && isDirectoryRegistered())
                 // Start a sole replica only from current metadata, because it will elect itself.
                 .filter(topic -> view.caughtUp() || otherReplicaCount(topic, id) > 0)
-                .map(topic -> PartitionActor.create(
-                        () -> spec(id, latest(topic)),
-                        () -> live.get().partition(),
-                        contextOf(topic, context),
-                        observer));
+                .map(topic -> {
+                    openQueue.onStarted(id);
+                    return PartitionActor.create(
+                            () -> spec(id, latest(topic)),
+                            () -> live.get().partition(),
+                            contextOf(topic, context),
+                            observer);
+                });
     }
 
     /**

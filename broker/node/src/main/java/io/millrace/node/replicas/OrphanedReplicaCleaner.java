@@ -5,12 +5,14 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.routing.GroupKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -41,10 +43,12 @@ final class OrphanedReplicaCleaner {
      *
      * @param metadata supplies the current metadata, because a replica may be reassigned to this broker during the
      *     cleanup
+     * @param selected the groups to consider
      * @param stopReplica called before each deletion; the replica may be running, because its leader may have contacted
      *     it while this broker's metadata was stale
      */
-    int delete(Supplier<ClusterMetadata> metadata, Consumer<ReplicaId> stopReplica) throws IOException {
+    int delete(Supplier<ClusterMetadata> metadata, Predicate<GroupKey> selected, Consumer<ReplicaId> stopReplica)
+            throws IOException {
         if (!Files.isDirectory(root)) {
             return 0;
         }
@@ -55,8 +59,9 @@ final class OrphanedReplicaCleaner {
         int deleted = 0;
         for (Path directory : all) {
             ClusterMetadata now = metadata.get();
-            Optional<ReplicaId> orphan =
-                    idOf(directory).map(id -> withFullName(id, now)).filter(id -> isOrphaned(id, now));
+            Optional<ReplicaId> orphan = idOf(directory)
+                    .map(id -> withFullName(id, now))
+                    .filter(id -> selected.test(id.groupKey()) && isOrphaned(id, now));
             if (orphan.isPresent()) {
                 stopReplica.accept(orphan.get());
                 // a crash in here leaves nothing that looks like a valid log

@@ -1,5 +1,7 @@
 package io.millrace.node.replicas;
 
+import java.util.ArrayList;
+import java.util.List;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -22,6 +24,7 @@ import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.Retention;
+import io.millrace.raft.routing.GroupKey;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,7 +38,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * An actor that keeps the local replicas in line with the metadata, including replicas that are the target of a
@@ -99,7 +105,13 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
 
     private final Set<ReplicaId> assigned = new HashSet<>();
     /** Assigned replicas that have not been sent {@code Open} yet. */
-    private final Set<ReplicaId> toOpen = new LinkedHashSet<>();
+    private final ReplicaOpenQueue toOpen;
+
+    /** Deleted topics whose replicas have not been told yet. No client can address them any more. */
+private final List<TopicMetadata> deletedTopics = new ArrayList<>();
+
+/** Replicas that were removed before they had started, so that no actor deletes their files. */
+    private final Set<ReplicaId> removedUnopened = new HashSet<>();
     /** Target replica sets that have not been sent to the replicas yet. */
     private final Map<ReplicaId, PartitionControl.Reassign> unsentReassignments = new LinkedHashMap<>();
     /**
@@ -116,7 +128,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
 
     private boolean cleanupRunning;
 
-    /** Set by the first metadata, and by a deletion before the replicas can run. */
+    /** Whether all directories must be checked, which the first metadata requires. */
     private boolean cleanupNeeded;
 
     private boolean caughtUp;
@@ -133,12 +145,23 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             MetadataView view,
             Supplier<Retention> retention,
             PeerRouter replicas,
+            ReplicaOpenQueue toOpen,
             ActorRef<LeaderDirectory.Command> directory,
             ActorRef<ControllerCommand> controller,
             Path replicaRoot,
             Executor blocking) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> new ReplicaManager(
-                context, timers, brokerId, view, retention, replicas, directory, controller, replicaRoot, blocking)));
+                context,
+                timers,
+                brokerId,
+                view,
+                retention,
+                replicas,
+                toOpen,
+                directory,
+                controller,
+                replicaRoot,
+                blocking)));
     }
 
     private ReplicaManager(
@@ -148,6 +171,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             MetadataView view,
             Supplier<Retention> retention,
             PeerRouter replicas,
+            ReplicaOpenQueue toOpen,
             ActorRef<LeaderDirectory.Command> directory,
             ActorRef<ControllerCommand> controller,
             Path replicaRoot,
@@ -159,6 +183,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
         this.retention = retention;
         this.lastRetention = retention.get();
         this.replicas = replicas;
+        this.toOpen = toOpen;
         this.directory = directory;
         this.controller = controller;
         this.completionAdapter = context.messageAdapter(PartitionControl.Reassigned.class, ReassignmentCompleted::new);
@@ -188,32 +213,30 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             return this;
         }
         ClusterMetadata metadata = message.state().metadata();
-        cleanupNeeded |= !caughtUp;
-        caughtUp = true;
+        
         NavigableMap<String, TopicMetadata> before = topics;
         topics = metadata.topics();
-        Set<Long> deletedTopicIds = new HashSet<>();
+        int changed = 0;
         for (TopicMetadata topic : before.values()) {
             TopicMetadata now = topics.get(topic.name());
             if (now == null || now.id() != topic.id()) {
-                deletedTopicIds.add(topic.id());
-                for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                    delete(replicaOf(topic, partition), "its topic was deleted");
-                }
-            }
-        }
-        if (!deletedTopicIds.isEmpty()) {
-            directory.tell(new LeaderDirectory.RemoveTopics(deletedTopicIds));
-        }
-        for (TopicMetadata topic : topics.values()) {
+                deletedTopics.add(topic);
+changed++;
+}
+}
+for (TopicMetadata topic : topics.values()) {
             TopicMetadata known = before.get(topic.name());
             if (!topic.equals(known)) { // cheap, because an unchanged topic is the same object
+changed++;
                 applyTopic(topic, Optional.ofNullable(known).filter(earlier -> earlier.id() == topic.id()));
             }
         }
-        if (!retention.get().equals(lastRetention)) {
+        toOpen.onTopicsChanged(caughtUp ? changed : 0, nowMillis());
+cleanupNeeded |= !caughtUp;
+caughtUp = true;
+if (!retention.get().equals(lastRetention)) {
             lastRetention = retention.get();
-            assigned.stream().filter(replica -> !toOpen.contains(replica)).forEach(toReconfigure::add);
+            assigned.stream().filter(replica -> !toOpen.isWaiting(replica)).forEach(toReconfigure::add);
         }
         sendPending();
         return this;
@@ -243,7 +266,10 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
                 delete(replica, "its partition was reassigned to other brokers");
             } else if (assigned.add(replica)) {
                 toOpen.add(replica);
-            } else if ((isAltered || isResized) && !toOpen.contains(replica)) {
+                if (!toOpen.isWaiting(replica)) {
+                    toReconfigure.add(replica); // Another member has started it, perhaps with older settings.
+                }
+            } else if ((isAltered || isResized) && !toOpen.isWaiting(replica)) {
                 toReconfigure.add(replica);
             }
             if (topic.hasReplicaOn(brokerId, partition) && reassignment.isPresent() && !isKnown) {
@@ -270,15 +296,31 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
                 .isPresent();
     }
 
-    private void delete(ReplicaId replica, String reason) {
-        toOpen.remove(replica);
+    private static long nowMillis() {
+return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+}
+
+private void deleteTopics() {
+for (TopicMetadata topic : deletedTopics) {
+for (int partition = 0; partition < topic.partitionCount(); partition++) {
+delete(replicaOf(topic, partition), "its topic was deleted");
+}
+}
+directory.tell(new LeaderDirectory.RemoveTopics(deletedTopics.stream().map(TopicMetadata::id).collect(Collectors.toSet())));
+deletedTopics.clear();
+}
+
+private void delete(ReplicaId replica, String reason) {
+        boolean hasStarted = toOpen.remove(replica);
         toReconfigure.remove(replica);
         unsentReassignments.remove(replica);
         activeReassignments.remove(replica);
         completedReassignments.remove(replica);
         if (assigned.remove(replica)) {
             getContext().getLog().info("Deleting {}: {}", replica.group(), reason);
-            cleanupNeeded |= !replicas.send(replica, ReplicaMessage.Delete.INSTANCE);
+            if (!replicas.send(replica, ReplicaMessage.Delete.INSTANCE) || !hasStarted) {
+                removedUnopened.add(replica);
+            }
         }
     }
 
@@ -298,20 +340,37 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
      * of a replica that has just been reassigned to this broker.
      */
     private void sendPending() {
-        if (cleanupNeeded && !cleanupRunning) {
+boolean isPaused = toOpen.isPaused(nowMillis());
+if (!isPaused && !deletedTopics.isEmpty()) {
+deleteTopics();
+}
+        if ((cleanupNeeded || !removedUnopened.isEmpty()) && !cleanupRunning) {
+            startCleanup(
+                    cleanupNeeded
+                            ? any -> true
+                            : removedUnopened.stream().map(ReplicaId::groupKey).collect(Collectors.toSet())::contains);
             cleanupNeeded = false;
-            startCleanup();
+            removedUnopened.clear();
         }
         if (cleanupRunning) {
             return;
         }
-        toOpen.removeIf(replica -> replicas.send(replica, ReplicaMessage.Open.INSTANCE));
-        toReconfigure.removeIf(replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE));
-        unsentReassignments.entrySet().removeIf(command -> replicas.send(command.getKey(), command.getValue()));
-        if (!toOpen.isEmpty() || !toReconfigure.isEmpty() || !unsentReassignments.isEmpty()) {
-            // Replicas are unreachable until this broker is Up in the Akka cluster.
+        if (!isPaused) {
+toOpen.openNext(nowMillis(), replica -> replicas.send(replica, ReplicaMessage.Open.INSTANCE));
+}
+toReconfigure.removeIf(replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE));
+        unsentReassignments
+                .entrySet()
+                .removeIf(command -> !canWait(command.getKey()) && replicas.send(command.getKey(), command.getValue()));
+        if (isPaused || !toOpen.isEmpty() || !toReconfigure.isEmpty() || !unsentReassignments.isEmpty()) {
+            // Replicas wait for their turn, and are unreachable until this broker is Up in the Akka cluster.
             timers.startSingleTimer(Retry.INSTANCE, Backoff.PROPAGATION.delay());
         }
+    }
+
+    /** The target of a reassignment that completed long ago is no reason to open a replica before its turn. */
+    private boolean canWait(ReplicaId replica) {
+        return toOpen.isWaiting(replica) && !activeReassignments.containsKey(replica);
     }
 
     // Completed reassignments.
@@ -348,13 +407,15 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
 
     // Cleanup of replicas that were removed while this broker was down.
 
-    private void startCleanup() {
+    private void startCleanup(Predicate<GroupKey> selected) {
         cleanupRunning = true;
         CompletableFuture<Integer> deleted = CompletableFuture.supplyAsync(
                 () -> {
                     try {
                         return cleaner.delete(
-                                view::current, replica -> replicas.send(replica, ReplicaMessage.Delete.INSTANCE));
+                                view::current,
+                                selected,
+                                replica -> replicas.send(replica, ReplicaMessage.Delete.INSTANCE));
                     } catch (IOException e) {
                         throw new java.io.UncheckedIOException(e);
                     }

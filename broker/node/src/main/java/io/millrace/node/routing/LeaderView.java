@@ -8,6 +8,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /** A thread-safe view of the leaders that a {@link LeaderDirectory} knows. */
 public final class LeaderView {
@@ -15,6 +16,18 @@ public final class LeaderView {
 
     private volatile OptionalLong lastLossNanos = OptionalLong.empty();
     private final AtomicLong changes = new AtomicLong();
+
+    private volatile Consumer<PartitionTarget> opener = partition -> {};
+
+    /** Sets the action that starts a partition's replicas. It must not block. */
+    public void setOpener(Consumer<PartitionTarget> opener) {
+        this.opener = opener;
+    }
+
+    /** Reports that a client needs a partition that has no leader. Its replicas may be waiting to be opened. */
+    public void onLeaderNeeded(PartitionTarget partition) {
+        opener.accept(partition);
+    }
 
     /** Returns a number that grows after each change of a leader or of its in-sync replicas. */
     public long changes() {

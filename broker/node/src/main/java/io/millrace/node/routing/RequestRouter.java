@@ -217,6 +217,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         partitionQueue.requests.put(request.id, request);
         partitionQueue.waiting++;
         ActorRef<PartitionCommand> leader = readyLeader(key);
+        if (leader == null && partitionQueue.waiting == 1) {
+            view.onLeaderNeeded(request.call.target());
+        }
         // To keep the order, a request waits if an earlier one is waiting.
         if (leader != null && partitionQueue.waiting == 1) {
             if (leader.equals(partitionQueue.leader)) {

@@ -10,6 +10,8 @@ import io.millrace.node.config.DiskReserve;
 import io.millrace.protocol.ByteSize;
 import io.millrace.raft.log.storage.DiskSpace;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 
 /**
@@ -35,6 +37,14 @@ public final class DiskMonitor extends AbstractBehavior<DiskMonitor.Command> {
     private final FreeBytes freeBytes;
     private final DiskReport report;
     private boolean lastCheckFailed;
+
+    /** Returns the source for a directory. Only a result of 0, which may be an error, needs the slow file store. */
+    public static FreeBytes freeBytesOf(Path directory) {
+        return () -> {
+            long bytes = directory.toFile().getUsableSpace();
+            return bytes > 0 ? bytes : Files.getFileStore(directory).getUsableSpace();
+        };
+    }
 
     public static Behavior<Command> create(DiskReserve reserve, FreeBytes freeBytes, DiskReport report) {
         return Behaviors.setup(context ->

@@ -41,7 +41,7 @@ class OrphanedReplicaCleanerTest {
         createDirectory("there-3~6");
 
         List<String> stopped = new ArrayList<>();
-        int deleted = new OrphanedReplicaCleaner(root, 1).delete(() -> metadata("there"), replica -> {
+        int deleted = new OrphanedReplicaCleaner(root, 1).delete(() -> metadata("there"), any -> true, replica -> {
             assertThat(root.resolve(replica.group() + (replica.partition() == 2 ? ".damaged" : "")))
                     .as("the replica is stopped before its directory is deleted")
                     .exists();
@@ -73,7 +73,7 @@ class OrphanedReplicaCleanerTest {
         }
         List<ReplicaId> stopped = new ArrayList<>();
 
-        assertThat(new OrphanedReplicaCleaner(root, 1).delete(() -> metadata(name), stopped::add))
+        assertThat(new OrphanedReplicaCleaner(root, 1).delete(() -> metadata(name), any -> true, stopped::add))
                 .isEqualTo(2);
         assertThat(stopped).contains(reassigned);
         assertThat(root.resolve(assigned.group())).exists();
@@ -82,7 +82,7 @@ class OrphanedReplicaCleanerTest {
     @Test
     void rootDirectoryMayNotExist() throws IOException {
         assertThat(new OrphanedReplicaCleaner(root.resolve("none"), 1)
-                        .delete(() -> ClusterMetadata.EMPTY, replica -> {}))
+                        .delete(() -> ClusterMetadata.EMPTY, any -> true, replica -> {}))
                 .isZero();
     }
 

@@ -33,6 +33,8 @@ import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ReplicaManagerTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
@@ -87,16 +89,19 @@ class ReplicaManagerTest {
                         return true;
                     }
                 },
+                new ReplicaOpenQueue(),
                 KIT.<LeaderDirectory.Command>createTestProbe().getRef(),
                 KIT.<ControllerCommand>createTestProbe().getRef(),
                 directory,
                 Runnable::run));
     }
 
-    @Test
-    void topicThatIsDeletedBeforeTheShardRunsLosesItsFiles(@TempDir Path directory) throws IOException {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void topicThatIsDeletedBeforeItsReplicaStartsLosesItsFiles(boolean shardIsRunning, @TempDir Path directory)
+            throws IOException {
         Path files = Files.createDirectory(directory.resolve("orders-0~" + TOPIC_ID));
-        startWithReassignment(directory, false);
+        startWithReassignment(directory, shardIsRunning);
         replica.expectMessage(ReplicaMessage.Open.INSTANCE);
 
         apply(new MetadataCommand.DeleteTopic(1, "orders", TOPIC_ID));

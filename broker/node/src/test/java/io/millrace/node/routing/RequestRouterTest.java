@@ -93,6 +93,21 @@ class RequestRouterTest {
     }
 
     @Test
+    void firstRequestForAPartitionWithoutALeaderOpensIt() {
+        TestProbe<PartitionTarget> opened = KIT.createTestProbe();
+        view.setOpener(opened.ref()::tell);
+
+        produce(10);
+
+        opened.expectMessage(TARGET);
+        lead(1, 1, first);
+        first.expectMessageClass(PartitionCommand.Produce.class);
+        produce(10);
+        first.expectMessageClass(PartitionCommand.Produce.class);
+        opened.expectNoMessage(Duration.ZERO);
+    }
+
+    @Test
     void requestWithRequiredLeaderIsNeitherHeldNorForwarded() {
         assertThat(awaitError(gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1))))
                 .isInstanceOf(PartitionError.NoLeader.class);

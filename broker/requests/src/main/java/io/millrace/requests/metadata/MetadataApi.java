@@ -3,6 +3,7 @@ package io.millrace.requests.metadata;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -39,6 +40,9 @@ public final class MetadataApi {
     private static final long ELECTION_WAIT_MILLIS_MAX = 250;
 
     private static final long ELECTION_CHECK_MILLIS = 5;
+
+    /** A client repeats its request until it has all leaders, so each request opens only this many partitions. */
+    private static final int OPENED_PARTITIONS_MAX = 128;
 
     /** A registered broker and its address on the caller's listener. */
     public record Node(int id, String host, int port, @Nullable String rack, boolean alive) {}
@@ -138,6 +142,19 @@ public final class MetadataApi {
     public Optional<TopicInfo> topic(String name, RequestContext caller) {
         access.require(caller, Operation.DESCRIBE, Resource.topic(name));
         return topics.metadata().topic(name).map(this::describe);
+    }
+
+    /** Opens the partitions of these topics that have no leader, ahead of those that no client has asked for. */
+    public void openLeaderless(List<TopicInfo> wanted) {
+        int opened = 0;
+        for (TopicInfo topic : wanted) {
+            for (PartitionInfo partition : topic.partitions()) {
+                if (partition.leader().isEmpty() && opened++ < OPENED_PARTITIONS_MAX) {
+                    leaders.leaders()
+                            .onLeaderNeeded(new PartitionTarget(topic.name(), topic.id(), partition.partition()));
+                }
+            }
+        }
     }
 
     /** Returns the name of a topic, without authorization. A listener uses it to address another operation. */

@@ -446,7 +446,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         }
         if (!deleting) {
             deleting = true;
-            getContext().getLog().info("Deleting {}", state.id());
+            getContext().getLog().debug("Deleting {}", state.id());
             stop("the replica is being deleted");
             raft.tell(RaftCommand.Delete.INSTANCE);
         }

@@ -127,11 +127,9 @@ final class RaftEventHandler {
         state.skipRecordsThatAreNotStored();
         producerState.onStarted(started);
         ReplicaSpec spec = state.spec();
-        boolean isNew = started.lastIndex() == 0;
-        if (isNew
-                && spec.isBootstrapMember()
+        if (spec.isBootstrapMember()
                 && spec.bootstrapBrokers().get(0) == spec.id().brokerId()) {
-            // The preferred leader of a new partition does not wait for an election timeout.
+            // The preferred leader does not wait for an election timeout. If there is a leader, it loses the pre-vote.
             raft.tell(RaftCommand.Campaign.INSTANCE);
         }
     }

@@ -133,6 +133,8 @@ final class MetadataHandler {
         if (elections.isEmpty()) {
             return CompletableFuture.completedFuture(topics);
         }
+        metadata.openLeaderless(
+                topics.stream().map(Described::topic).filter(Objects::nonNull).toList());
         return metadata.awaitElection(() -> elections.stream().allMatch(BooleanSupplier::getAsBoolean))
                 .thenApply(waited ->
                         topics.stream().map(topic -> refreshed(topic, request)).toList());

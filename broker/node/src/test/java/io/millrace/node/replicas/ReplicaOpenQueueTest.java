@@ -1,0 +1,88 @@
+package io.millrace.node.replicas;
+
+import static io.millrace.node.replicas.ReplicaOpenQueue.OPENING_MAX;
+import static io.millrace.node.replicas.ReplicaOpenQueue.OPENING_MILLIS_MAX;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.partition.routing.ReplicaId;
+import io.millrace.protocol.TopicName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class ReplicaOpenQueueTest {
+
+    private final ReplicaOpenQueue queue = new ReplicaOpenQueue();
+
+    @BeforeEach
+    void addReplicas() {
+        IntStream.range(0, 3 * OPENING_MAX).forEach(partition -> queue.add(orders(partition)));
+    }
+
+    @Test
+    void nextReplicaOpensWhenAnotherHasFoundItsLeader() {
+        assertThat(opened(0)).hasSize(OPENING_MAX);
+        assertThat(opened(1)).isEmpty();
+
+        queue.onLeaderKnown(orders(7));
+
+        assertThat(opened(2)).containsExactly(orders(OPENING_MAX));
+    }
+
+    @Test
+    void replicasWithoutAMajorityDoNotBlockTheOthers() {
+        for (int round = 0; round < 3; round++) {
+            assertThat(opened(round * OPENING_MILLIS_MAX)).hasSize(OPENING_MAX);
+        }
+        assertThat(queue.isEmpty()).isTrue();
+    }
+
+    @Test
+    void coordinatorsAndNewTopicsOpenFirst() {
+        ReplicaId fresh = new ReplicaId("zebra", 9, 0, 1);
+        ReplicaId groups = new ReplicaId(TopicName.GROUPS, 2, 0, 1);
+        queue.add(fresh);
+        queue.add(groups);
+
+        assertThat(opened(0)).startsWith(groups, fresh, orders(0));
+    }
+
+    @Test
+    void replicaThatWasStartedOnDemandTakesNoPlace() {
+        queue.onStarted(orders(0));
+
+        assertThat(queue.isWaiting(orders(0))).isFalse();
+        assertThat(opened(0)).hasSize(OPENING_MAX + 1);
+    }
+
+    @Test
+    void replicaThatCannotBeOpenedYetKeepsItsTurn() {
+        queue.openNext(0, replica -> false);
+
+        assertThat(opened(0)).startsWith(orders(0));
+    }
+
+    @Test
+void largeRequestsPauseTheBackgroundWorkForALimitedTime() {
+queue.onTopicsChanged(ReplicaOpenQueue.BURST_TOPICS, 0);
+assertThat(queue.isPaused(0)).isFalse();
+
+for (long now = 0; now < 2 * ReplicaOpenQueue.PAUSES_MILLIS_MAX; now += 100) {
+queue.onTopicsChanged(100, now);
+assertThat(queue.isPaused(now)).isEqualTo(now < ReplicaOpenQueue.PAUSES_MILLIS_MAX);
+assertThat(queue.isPaused(now + ReplicaOpenQueue.PAUSE_MILLIS)).isFalse();
+}
+}
+
+private List<ReplicaId> opened(long nowMillis) {
+        List<ReplicaId> opened = new ArrayList<>();
+        queue.openNext(nowMillis, opened::add);
+        return opened;
+    }
+
+    private static ReplicaId orders(int partition) {
+        return new ReplicaId("orders", 5, partition, 1);
+    }
+}
