@@ -1,8 +1,8 @@
 package io.millrace.raft.transport;
 
 /**
- * Receives frames for the local member of a Raft group. Called on the event loop of all peer connections, so it must
- * not block.
+ * Receives frames for the local member of a Raft group. Called on the event loops of the peer connections, so it must
+ * be thread-safe and must not block.
  */
 public interface FrameReceiver {
     /** Queues a frame. The member must {@linkplain InboundFrame#release release} it, unless it unregisters first. */

@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import java.util.List;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 
@@ -7,16 +8,26 @@ import java.nio.ByteBuffer;
  * The first frame on a peer connection. The receiver accepts with a {@link Heartbeat}, or closes the connection.
  *
  * @param to the broker id of the intended receiver
+ * @param kind last in the frame, where release 2.0.0 ignores it
  */
-record Handshake(String clusterId, PeerId from, int to) {
+record Handshake(String clusterId, PeerId from, int to, Kind kind) {
+    /** The purpose of a connection. The ordinals are sent between brokers. */
+    enum Kind {
+        /** The only connection of a broker of release 2.0.0, which sends no kind. */
+        LEGACY,
+        MAIN,
+        /** An additional connection for the frames of data groups. */
+        DATA
+    }
+
     /** "MRL2" */
     private static final int MAGIC = 0x4D524C32;
 
     ByteBuffer toFrame() {
-        ByteBuffer frame = ByteBuffer.allocate(12 + 3 * clusterId.length() + from.sizeBound());
+        ByteBuffer frame = ByteBuffer.allocate(13 + 3 * clusterId.length() + from.sizeBound());
         LengthPrefixed.putString(frame.putInt(MAGIC), clusterId);
         from.write(frame);
-        return frame.putInt(to).flip();
+        return frame.putInt(to).put((byte) List.of(Kind.values()).indexOf(kind)).flip();
     }
 
     /**
@@ -29,9 +40,14 @@ record Handshake(String clusterId, PeerId from, int to) {
             throw new IllegalArgumentException("Peer is not a Millrace broker, or uses another protocol version");
         }
         try {
-            return new Handshake(LengthPrefixed.getString(frame), PeerId.read(frame), frame.getInt());
-        } catch (BufferUnderflowException e) {
+            return new Handshake(LengthPrefixed.getString(frame), PeerId.read(frame), frame.getInt(), readKind(frame)); } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated handshake", e);
         }
     }
+
+    private static Kind readKind(ByteBuffer frame) {
+int ordinal = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
+if (ordinal >= Kind.values().length) { throw new IllegalArgumentException("Unknown kind of connection: " + ordinal); }
+return Kind.values()[ordinal];
+}
 }

@@ -15,10 +15,14 @@ import java.util.TreeSet;
  * @param state what the sender announces about itself; opaque to the transport
  * @param direct the brokers to which the sender has a working link
  * @param offers the sender's routes to the brokers to which the receiver has no working link
- * @param vitals last in the frame, where release 2.0.0 ignores it
+ * @param vitals at the end of the frame, which release 2.0.0 ignores
+ * @param dataConnectionsMax the number of data connections that the sender accepts from one broker; 0 for release 2.0.0
  */
-record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals) {
+record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals, int dataConnectionsMax) {
     static final int BYTES_MAX = 1 << 20;
+
+/** The response on a data connection, which only shows that this connection works. */
+static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0);
 
     /**
      * An offer to relay frames to a broker.
@@ -41,7 +45,7 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
         ByteBuffer frame = ByteBuffer.allocate(
-                24 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * direct.size() + offerBytes);
+                25 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * direct.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
         frame.putInt(direct.size());
         direct.forEach(frame::putInt);
@@ -52,6 +56,7 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
             frame.putInt(offer.relays).putLong(offer.epoch).putInt(offer.silenceMillis);
         }
         vitals.write(frame);
+frame.put((byte) dataConnectionsMax);
         return frame.putInt(0, frame.position() - Integer.BYTES).flip();
     }
 
@@ -73,9 +78,10 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
                 offers.add(new Offer(
                         PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
             }
-            return new Heartbeat(
-                    bootId, state, direct, offers, frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN);
-        } catch (BufferUnderflowException e) {
+            Vitals vitals = frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN;
+int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
+return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax);
+} catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated heartbeat", e);
         }
     }

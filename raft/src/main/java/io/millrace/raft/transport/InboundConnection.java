@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import io.millrace.common.net.EventLoops;
 import io.millrace.common.dispatch.TaskBatch;
 import io.millrace.common.net.FrameRejectedException;
 import io.millrace.raft.routing.GroupKey;
@@ -42,7 +43,8 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     private final long heartbeatNanos;
     private final PeerRejections rejections;
     private final Listener listener;
-    private @Nullable PeerId peer;
+    private volatile @Nullable PeerId peer;
+private Handshake.Kind kind = Handshake.Kind.LEGACY;
     private long lastResponseNanos;
     private volatile boolean closedLocally;
 
@@ -57,7 +59,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
         this.listener = listener;
     }
 
-    /** Returns the sender, or null until the handshake is accepted. */
+    /** Returns the sender, or null until the handshake is accepted. Thread-safe. */
     @Nullable PeerId peer() {
         return peer;
     }
@@ -100,6 +102,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     private void onHandshake(Handshake handshake) {
         if (listener.onHandshake(this, handshake)) {
             peer = handshake.from();
+kind = handshake.kind();
             respond(handshake.from());
         } else {
             rejections.onUnknownPeer(remote, handshake);
@@ -122,15 +125,24 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
 
     private void respond(PeerId sender) {
         lastResponseNanos = System.nanoTime();
-        write(monitor.onInbound(sender));
+        Heartbeat response;
+synchronized (this) { // Another event loop may close this connection, which must not count as alive afterwards.
+if (closedLocally) { return; }
+response = kind == Handshake.Kind.DATA ? Heartbeat.EMPTY : monitor.onInbound(sender);
+}
+write(response);
     }
 
-    /** Sends an extra heartbeat after a change. A heartbeat confirms the connection, so a silent one gets none. */
-    void pushHeartbeat() {
-        if (peer != null && System.nanoTime() - lastResponseNanos < 3 * heartbeatNanos) {
-            write(monitor.heartbeatFor(peer.brokerId()));
-        }
-    }
+    /**
+     * Sends an extra heartbeat after a change. A heartbeat confirms the connection, so a silent one gets none. Thread-safe.
+     */
+void pushHeartbeat() {
+EventLoops.submit(channel.eventLoop(), () -> {
+PeerId sender = peer;
+if (sender != null && channel.isOpen() && System.nanoTime() - lastResponseNanos < 3 * heartbeatNanos) {
+write(monitor.heartbeatFor(sender.brokerId()));
+}});
+}
 
     private void write(Heartbeat heartbeat) {
         if (channel.isWritable()) {
@@ -166,7 +178,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
 
     /** Thread-safe. */
     void close() {
-        closedLocally = true;
+        synchronized (this) { closedLocally = true; }
         if (channel.isOpen()) {
             var unused = channel.close();
         }

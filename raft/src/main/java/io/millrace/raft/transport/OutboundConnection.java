@@ -38,6 +38,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
 
     private final Channel channel;
     private final Handshake handshake;
+private final OutboundLink link;
 
     private final @Nullable PeerTlsHandler tls;
     private final PeerRejections rejections;
@@ -49,26 +50,24 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     /** The last heartbeat, or null until the peer has accepted the handshake. */
     private volatile @Nullable Heartbeat heartbeat;
 
-    // Confined to the event loop
-    private boolean handshakeSent;
-    private long heardMillis;
+    private volatile long heardMillis;
+
+// Confined to the event loop
+private boolean handshakeSent;
 
     /** @param channel a channel whose pipeline already has its {@link PeerTlsHandler}, if it uses TLS */
-    OutboundConnection(Channel channel, Handshake handshake, PeerRejections rejections, PeerMonitor monitor) {
+    OutboundConnection(Channel channel, Handshake handshake, OutboundLink link, PeerRejections rejections, PeerMonitor monitor) {
         this.channel = channel;
         this.handshake = handshake;
+this.link = link;
         this.tls = channel.pipeline().get(PeerTlsHandler.class);
         this.rejections = rejections;
         this.monitor = monitor;
         this.heardMillis = monitor.nowMillis();
-        channel.closeFuture().addListener(closed -> {
-            if (heartbeat != null) {
-                monitor.onOutboundClosed(handshake.to());
-            }
-        });
-    }
+        channel.closeFuture().addListener(closed -> link.close());
+}
 
-    /** Returns the bytes that wait in this group's lane. Thread-safe. */
+/** Returns the bytes that wait in this group's lane. Thread-safe. */
     long queuedBytes(GroupKey group) {
         return queue.bytes(group);
     }
@@ -135,11 +134,11 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         try {
-            if (handshakeSent && isOpen()) {
+            if (handshakeSent && channel.isOpen()) {
                 Heartbeat received = Heartbeat.parse(((ByteBuf) message).nioBuffer());
-                heartbeat = received;
                 heardMillis = monitor.nowMillis();
-                monitor.onHeartbeat(handshake.to(), received);
+heartbeat = received;
+                link.onHeartbeat(handshake.kind(), received);
             }
         } finally {
             ReferenceCountUtil.release(message);
@@ -159,9 +158,9 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
         close();
     }
 
-    /** Sends an empty frame, unless other frames are waiting. Any bytes make the peer respond. */
+    /** Sends an empty frame, unless other frames are waiting. Any bytes make the peer respond. Thread-safe. */
     void ping() {
-        if (isEstablished() && queue.bytes() == 0) {
+        if (isAccepted() && queue.bytes() == 0) {
             send(ReservedAddresses.ACTORS, List.of());
         } else {
             scheduleWrite(); // The batch that queued the frames may be held up by a slow actor.
@@ -173,23 +172,11 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
         return heardMillis;
     }
 
-    boolean leadsToOtherRunThan(PeerId peer) {
-        Heartbeat last = heartbeat;
-        return last != null && last.bootId() != peer.bootId();
-    }
+    boolean isAccepted() { return heartbeat != null; }
 
-    boolean isEstablished() {
-        return heartbeat != null && channel.isOpen();
-    }
-
-    boolean isOpen() {
-        return channel.isOpen();
-    }
-
-    /** Thread-safe. */
+/** Thread-safe. */
     void close() {
-
-        if (channel.isOpen()) {
+if (channel.isOpen()) {
             var unused = channel.close();
         }
     }

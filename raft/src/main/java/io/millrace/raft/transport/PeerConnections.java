@@ -1,5 +1,7 @@
 package io.millrace.raft.transport;
 
+import java.util.stream.Stream;
+import java.util.concurrent.atomic.AtomicInteger;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
@@ -52,6 +54,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     private static final int TICKS_PER_TIMEOUT = 20;
     private static final int TICKS_PER_PING = 2;
+private static final int TICKS_PER_DATA_PING = 4;
 
     /** How long a silent connection stays open after the timeout. A new one avoids TCP's long retransmission delays. */
     private static final long RECONNECT_AFTER_MILLIS = 3_000;
@@ -81,25 +84,26 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     /**
-     * Limits on memory and connections.
+     * Limits on memory, threads and connections.
      *
      * @param frameBytesMax the largest frame accepted
      * @param queueBytesMax the limit for each lane of a {@link SendQueue}; further frames are dropped
      * @param receiveBytesMax the limit for partly received frames, and separately for frames that wait for a member
      * @param receiveTimeout the time to complete a handshake or a partly received frame
      * @param handshakesMax the limit for inbound connections that have not completed the handshake
+     * @param threads the number of event loops
      */
     public record Limits(
-            int frameBytesMax, long queueBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax) {
+            int frameBytesMax, long queueBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax, int threads) {
         int handshakesPerAddressMax() {
             return Math.max(1, handshakesMax / 2);
         }
     }
 
-    /** A broker to connect to. The fields that are not volatile are confined to the outbound loop. */
+    /** A broker to connect to. The fields that are not volatile are confined to the control loop. */
     private static final class Peer {
         final InetSocketAddress address;
-        volatile @Nullable OutboundConnection connection;
+        volatile @Nullable OutboundLink link;
         volatile long knownMillis;
         long nextAttemptMillis;
         boolean resolving;
@@ -109,7 +113,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         }
 
         void disconnect() {
-            OutboundConnection open = connection;
+            OutboundLink open = link;
             if (open != null) {
                 open.close();
             }
@@ -119,8 +123,17 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private final Settings settings;
 
     private final EventLoopGroup loops;
-    private final EventLoop inboundLoop;
-    private final EventLoop outboundLoop;
+    private final List<EventLoop> outboundLoops;
+
+/** Counted separately, so that the busy connections are spread evenly over the loops. */
+private final AtomicInteger dataConnectionsOpened = new AtomicInteger();
+
+private final AtomicInteger mainConnectionsOpened = new AtomicInteger();
+
+/** The one of the loops that also accepts connections, runs the tick and publishes the routes. */
+private final EventLoop controlLoop;
+
+
     private final ExecutorService inboundHandshakes;
     /** Separate from the inbound ones, so that a flood of connections does not delay this broker's own. */
     private final ExecutorService outboundHandshakes;
@@ -153,21 +166,20 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private PeerConnections(Settings settings) throws IOException {
         this.settings = settings;
 
-        // With few cores, a second thread adds context switches but no parallelism.
-        this.loops = EventLoops.create("replication", Runtime.getRuntime().availableProcessors() > 2 ? 2 : 1);
-        this.inboundLoop = loops.next();
-        this.outboundLoop = loops.next();
-        this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
+        this.loops = EventLoops.create("replication", settings.limits().threads());
+this.outboundLoops = Stream.generate(loops::next).limit(settings.limits().threads()).toList();
+this.controlLoop = outboundLoops.get(0);
+this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
                 "replication-tls-in", settings.limits().handshakesMax());
         this.outboundHandshakes = PeerTlsHandler.newHandshakeExecutor("replication-tls-out", OUTBOUND_HANDSHAKES_MAX);
         this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
         this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
-        this.monitor = new PeerMonitor(settings, outboundLoop, receivers);
+        this.monitor = new PeerMonitor(settings, controlLoop, receivers);
         this.listener =
                 new PeerListener(settings, new Inbound(), receiveMemory, monitor, rejections, inboundHandshakes);
-        monitor.subscribe(routes -> EventLoops.submit(inboundLoop, listener::pushHeartbeats));
+        monitor.subscribe(routes -> listener.pushHeartbeats());
         ChannelFuture bound = new ServerBootstrap()
-                .group(inboundLoop)
+                .group(controlLoop, loops)
                 .channel(NioServerSocketChannel.class)
                 .handler(new AcceptErrorHandler(Backoff.UNAVAILABLE.delayMillis()))
                 .childHandler(listener)
@@ -178,7 +190,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
             throw bound.cause() instanceof IOException cause ? cause : new IOException(bound.cause());
         }
         this.port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
-        var unused = outboundLoop.scheduleWithFixedDelay(
+        var unused = controlLoop.scheduleWithFixedDelay(
                 this::checkConnections, 0, settings.tick().toMillis(), TimeUnit.MILLISECONDS);
     }
 
@@ -187,7 +199,9 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return port;
     }
 
-    public PeerId self() {
+    int threads() { return outboundLoops.size(); }
+
+public PeerId self() {
         return settings.self();
     }
 
@@ -204,7 +218,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     /** Sets the {@link PeerRoute#state} that the other brokers see for this one. It may have up to 512 bytes. */
     public void announce(Payload state) {
         monitor.setState(state);
-        EventLoops.submit(inboundLoop, listener::pushHeartbeats);
+        listener.pushHeartbeats();
     }
 
     /** Sets what the next heartbeats report about this broker's progress. While it is withdrawn, it has no routes. */
@@ -288,11 +302,11 @@ public final class PeerConnections implements PeerTransport, Closeable {
         FrameHeader header = new FrameHeader(self().brokerId(), brokerId, 0, group);
         PeerRoute route = routes().get(brokerId);
         boolean reachesStaleBroker = route == null && group.isMetadata() && monitor.carriesMetadata(brokerId);
-        return sendOn(reachesStaleBroker ? connectionTo(brokerId) : connectionOf(route), header, message);
+        return sendOn(reachesStaleBroker ? connectionTo(brokerId, group) : connectionOf(route, group), header, message);
     }
 
     boolean send(@Nullable PeerRoute route, FrameHeader header, List<ByteBuffer> message) {
-        return sendOn(connectionOf(route), header, message);
+        return sendOn(connectionOf(route, header.group()), header, message);
     }
 
     private boolean sendOn(@Nullable OutboundConnection connection, FrameHeader header, List<ByteBuffer> message) {
@@ -312,19 +326,19 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     /** Returns the bytes that wait in a group's lane on the route to a broker. */
     long queuedBytes(int brokerId, GroupKey group) {
-        OutboundConnection connection = connectionOf(routes().get(brokerId));
+        OutboundConnection connection = connectionOf(routes().get(brokerId), group);
         return connection == null ? 0 : connection.queuedBytes(group);
     }
 
-    private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route) {
-        return route == null ? null : connectionTo(route.via());
+    private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route, GroupKey group) {
+        return route == null ? null : connectionTo(route.via(), group);
     }
 
-    private @Nullable OutboundConnection connectionTo(int brokerId) {
-        Peer next = peers.get(brokerId);
-        OutboundConnection connection = next == null ? null : next.connection;
-        return connection != null && connection.isEstablished() ? connection : null;
-    }
+    private @Nullable OutboundConnection connectionTo(int brokerId, GroupKey group) {
+Peer next = peers.get(brokerId);
+OutboundLink link = next == null ? null : next.link;
+return link == null ? null : link.connectionFor(group);
+}
 
     @Override
     public void close() {
@@ -334,14 +348,14 @@ public final class PeerConnections implements PeerTransport, Closeable {
         resolver.shutdownNow();
     }
 
-    // Inbound loop
+    // Any event loop
 
     private final class Inbound implements PeerListener.Owner {
         @Override
         public boolean admit(PeerId peer) {
             boolean admitted = addPeer(peer);
             if (admitted) {
-                EventLoops.submit(outboundLoop, () -> connectBack(peer));
+                EventLoops.submit(controlLoop, () -> connectBack(peer));
             }
             return admitted;
         }
@@ -366,14 +380,13 @@ public final class PeerConnections implements PeerTransport, Closeable {
         }
     }
 
-    // Outbound loop
+    // Control loop
 
     private void connectBack(PeerId id) {
         Peer peer = peers.get(id.brokerId());
         if (peer != null) {
-            OutboundConnection connection = peer.connection;
-            if (connection != null && connection.leadsToOtherRunThan(id)) {
-                connection.close();
+            OutboundLink link = peer.link;
+            if (link != null && link.leadsToOtherRunThan(id)) { link.close();
             }
             peer.nextAttemptMillis = 0;
             checkConnection(id.brokerId(), peer);
@@ -396,21 +409,22 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     private void checkConnection(int brokerId, Peer peer) {
         long now = monitor.nowMillis();
-        OutboundConnection connection = peer.connection;
+        OutboundLink link = peer.link;
         if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
             peer.disconnect();
-            EventLoops.submit(inboundLoop, () -> listener.disconnect(brokerId));
-        } else if (connection == null || !connection.isOpen()) {
-            peer.connection = null; // releases the queued frames
-            resolveAndConnect(brokerId, peer, now);
-        } else if (now - connection.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS) {
-            connection.close();
-        } else if (ticks % TICKS_PER_PING == 0) {
-            connection.ping();
-        }
-    }
+            listener.disconnect(brokerId);
+} else if (link == null || !link.isOpen()) {
+peer.link = null; // releases the queued frames
+resolveAndConnect(brokerId, peer, now);
+} else if (now - link.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS
+ || link.dataSilenceMillis() > settings.timeout().toMillis()) {
+link.close();
+} else if (ticks % TICKS_PER_PING == 0) {
+link.ping(ticks % TICKS_PER_DATA_PING == 0);
+}
+}
 
-    /** Resolves the address on every attempt, because it may have changed. */
+/** Resolves the address on every attempt, because it may have changed. */
     private void resolveAndConnect(int brokerId, Peer peer, long now) {
         String clusterId = settings.clusterId().get();
         if (now >= peer.nextAttemptMillis && !peer.resolving && !clusterId.isEmpty()) {
@@ -419,30 +433,42 @@ public final class PeerConnections implements PeerTransport, Closeable {
             resolver.execute(() -> {
                 var address = new InetSocketAddress(peer.address.getHostString(), peer.address.getPort());
                 EventLoops.submit(
-                        outboundLoop, () -> connect(peer, address, new Handshake(clusterId, self(), brokerId)));
+                        controlLoop, () -> openLink(brokerId, peer, address, clusterId));
             });
         }
     }
 
     @SuppressWarnings("ReferenceEquality")
-    private void connect(Peer peer, InetSocketAddress address, Handshake handshake) {
-        peer.resolving = false;
-        if (peers.get(handshake.to()) != peer) { // replaced during address resolution
-            return;
-        }
-        Channel channel;
-        try {
-            channel = new NioSocketChannel();
-        } catch (ChannelException e) {
-            LOG.debug("Cannot open a socket for {}", address, e);
-            return;
-        }
-        EventLoops.configure(channel);
+    private void openLink(int brokerId, Peer peer, InetSocketAddress address, String clusterId) {
+peer.resolving = false;
+if (peers.get(brokerId) != peer) { // replaced during address resolution
+return;
+}
+// A starting broker may know only one of its peers yet.
+int loopsPerPeer = Math.round((float) threads() / Math.max(2, peers.size()));
+OutboundLink link = new OutboundLink(brokerId, loopsPerPeer > 1 ? loopsPerPeer : 0, monitor,
+ (owner, kind) -> connect(peer, address, new Handshake(clusterId, self(), brokerId, kind), owner));
+try {
+link.connect(Handshake.Kind.MAIN);
+} catch (ChannelException e) {
+LOG.debug("Cannot open a socket for {}", address, e);
+return;
+}
+peer.link = link;
+if (peers.get(brokerId) != peer) { // removed by another thread, which may have missed this link
+link.close();
+}
+}
+
+/** Starts to open one connection of a link. Thread-safe. */
+private OutboundConnection connect(Peer peer, InetSocketAddress address, Handshake handshake, OutboundLink link) {
+Channel channel = new NioSocketChannel();
+EventLoops.configure(channel);
         settings.tls().ifPresent(tls -> {
             SSLEngine engine = tls.newClientEngine(peer.address.getHostString(), peer.address.getPort());
             channel.pipeline().addLast(new PeerTlsHandler(tls, engine, channel, outboundHandshakes));
         });
-        OutboundConnection connection = new OutboundConnection(channel, handshake, rejections, monitor);
+        OutboundConnection connection = new OutboundConnection(channel, handshake, link, rejections, monitor);
         channel.pipeline()
                 .addLast(
                         new LengthFieldBasedFrameDecoder(Heartbeat.BYTES_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
@@ -450,20 +476,19 @@ public final class PeerConnections implements PeerTransport, Closeable {
         InetSocketAddress local = settings.outboundHost()
                 .map(host -> new InetSocketAddress(host, 0))
                 .orElse(null);
-        outboundLoop.register(channel).addListener(registered -> channel.connect(address, local)
+        AtomicInteger opened = handshake.kind() == Handshake.Kind.DATA ? dataConnectionsOpened : mainConnectionsOpened;
+EventLoop loop = outboundLoops.get(Math.floorMod(opened.getAndIncrement(), threads()));
+loop.register(channel).addListener(registered -> channel.connect(address, local)
                 .addListener(connected -> {
                     if (!connected.isSuccess()) {
                         LOG.debug("Cannot connect to {}", address, connected.cause());
                         connection.close();
                     }
                 }));
-        peer.connection = connection;
-        if (peers.get(handshake.to()) != peer) { // removed by another thread, which may have missed this connection
-            connection.close();
-        }
-    }
+        return connection;
+}
 
-    /** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */
+/** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */
     private static final class AcceptErrorHandler extends ChannelInboundHandlerAdapter {
         private final RateLimitedLog log = new RateLimitedLog(LOG);
         private final long pauseMillis;

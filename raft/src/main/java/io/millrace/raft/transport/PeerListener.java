@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import java.util.ArrayList;
 import io.millrace.common.net.BoundedFrameDecoder;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.ReceiveMemoryPool;
@@ -20,17 +21,19 @@ import java.util.concurrent.TimeUnit;
 /**
  * The accepting side of the replication port.
  *
- * <p>Each broker has at most one connection. All other connections have not sent a handshake yet. Their
- * number is limited in total and per address, and at a limit the oldest one is closed. A broker sends its handshake
- * immediately, so a flood of silent connections does not lock it out.
+ * <p>Each broker has at most one main connection and a few data connections, which are closed together. All other
+ * connections have not sent a handshake yet. Their number is limited in total and per address, and at a limit the oldest
+ * one is closed. A broker sends its handshake immediately, so a flood of silent connections does not lock it out.
  *
  * <p>With TLS, the broker id in a connection's certificate must be the one that its handshake names.
  *
- * <p>All connections must use the same event loop, to which this class is confined.
+ * <p>Thread-safe. Frames pass without its lock.
  */
 @ChannelHandler.Sharable
 final class PeerListener extends ChannelInitializer<Channel> implements InboundConnection.Listener {
-    /** The owner of the peers and their routes. */
+    static final int DATA_CONNECTIONS_MAX = 8;
+
+/** The owner of the peers and their routes. */
     interface Owner {
         /** Returns whether a broker of this cluster may connect. */
         boolean admit(PeerId peer);
@@ -48,7 +51,8 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
     private final PeerRejections rejections;
     private final Executor tlsHandshakes;
 
-    private final Map<Integer, InboundConnection> byPeer = new HashMap<>();
+    /** The connections of each broker, starting with the main one. */
+private final Map<Integer, List<InboundConnection>> byPeer = new HashMap<>();
     /** The connections without a handshake, oldest first. */
     private final Map<InboundConnection, Pending> pending = new LinkedHashMap<>();
 
@@ -74,7 +78,6 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
         InetAddress address = channel.remoteAddress() instanceof InetSocketAddress remote
                 ? remote.getAddress()
                 : InetAddress.getLoopbackAddress();
-        closeOldestIfAtLimit(address);
         InboundConnection connection = new InboundConnection(channel, monitor, settings.tick(), rejections, this);
         long timeoutMillis = limits.receiveTimeout().toMillis();
         Future<?> deadline = channel.eventLoop()
@@ -83,7 +86,8 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
                                 "No handshake after " + timeoutMillis + " ms (millrace.cluster.receive-timeout)"),
                         timeoutMillis,
                         TimeUnit.MILLISECONDS);
-        pending.put(connection, new Pending(address, deadline));
+        synchronized (this) { closeOldestIfAtLimit(address);
+pending.put(connection, new Pending(address, deadline)); }
         BoundedFrameDecoder decoder = new BoundedFrameDecoder(
                 memory,
                 limits.receiveTimeout(),
@@ -121,11 +125,12 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
     }
 
     @Override
-    public boolean onHandshake(InboundConnection connection, Handshake handshake) {
+    public synchronized boolean onHandshake(InboundConnection connection, Handshake handshake) {
         String clusterId = settings.clusterId().get();
         int self = settings.self().brokerId();
         int brokerId = handshake.from().brokerId();
-        if (handshake.to() != self
+        if (!pending.containsKey(connection) // Another event loop has evicted it.
+|| handshake.to() != self
                 || brokerId == self
                 || clusterId.isEmpty()
                 || !handshake.clusterId().equals(clusterId)) {
@@ -134,13 +139,16 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
         if (settings.tls().isPresent()) {
             connection.requireCertificateOf(brokerId);
         }
-        if (!owner.admit(handshake.from())) {
-            return false;
-        }
-        removePending(connection);
-        disconnect(brokerId); // A crashed host sends no FIN, so its old connection may still be open.
-        byPeer.put(brokerId, connection);
-        return true;
+        if (handshake.kind() == Handshake.Kind.DATA) {
+List<InboundConnection> link = byPeer.get(brokerId);
+if (link == null || link.size() > DATA_CONNECTIONS_MAX || !handshake.from().equals(link.get(0).peer())) { return false; }
+link.add(connection);
+} else if (owner.admit(handshake.from())) {
+disconnect(brokerId); // A crashed host sends no FIN, so its old connections may still be open.
+byPeer.put(brokerId, new ArrayList<>(List.of(connection)));
+} else { return false; }
+removePending(connection);
+return true;
     }
 
     @Override
@@ -149,23 +157,19 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
     }
 
     @Override
-    public void onClosed(InboundConnection connection) {
+    public synchronized void onClosed(InboundConnection connection) {
         removePending(connection);
         PeerId peer = connection.peer();
-        if (peer != null && byPeer.remove(peer.brokerId(), connection)) {
-            monitor.onInboundClosed(peer.brokerId());
+        if (peer != null && byPeer.getOrDefault(peer.brokerId(), List.of()).contains(connection)) { disconnect(peer.brokerId());
         }
     }
 
-    void disconnect(int brokerId) {
-        InboundConnection connection = byPeer.remove(brokerId);
-        if (connection != null) {
-            connection.close();
-            monitor.onInboundClosed(brokerId);
+    synchronized void disconnect(int brokerId) {
+List<InboundConnection> link = byPeer.remove(brokerId);
+if (link != null) { link.forEach(InboundConnection::close);
+monitor.onInboundClosed(brokerId);
         }
     }
 
-    void pushHeartbeats() {
-        List.copyOf(byPeer.values()).forEach(InboundConnection::pushHeartbeat);
-    }
+    synchronized void pushHeartbeats() { byPeer.values().forEach(link -> link.get(0).pushHeartbeat()); }
 }

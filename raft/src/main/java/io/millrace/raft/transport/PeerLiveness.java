@@ -286,6 +286,6 @@ final class PeerLiveness {
                 offers.add(new Heartbeat.Offer(own.path.peer, own.state, own.relays, route.epoch, silenceMillis));
             }
         });
-        return new Heartbeat(self.bootId(), state, direct, offers, vitals);
+        return new Heartbeat(self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX);
     }
 }

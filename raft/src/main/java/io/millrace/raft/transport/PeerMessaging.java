@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import java.util.stream.IntStream;
 import akka.actor.setup.Setup;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
@@ -52,9 +53,6 @@ public final class PeerMessaging extends ActorRefResolver {
     private final Map<String, BiConsumer<String, Object>> services = new ConcurrentHashMap<>();
     private final List<IntConsumer> lossListeners = new CopyOnWriteArrayList<>();
 
-    /** The highest epoch received, by the sender's boot id. Confined to the inbox actor. */
-    private final Map<Long, Long> epochs = new HashMap<>();
-
     private final RateLimitedLog log = new RateLimitedLog(LoggerFactory.getLogger(PeerMessaging.class));
 
     private PeerMessaging(PeerConnections connections, ActorSystem<?> system) {
@@ -73,22 +71,27 @@ public final class PeerMessaging extends ActorRefResolver {
         return (PeerMessaging) ActorRefResolver.get(system);
     }
 
-    /** Starts to receive messages. Call it once. */
-    public void start() {
-        Behavior<InboundFrame> behavior = Behaviors.receiveMessage(frame -> {
+    private ActorRef<InboundFrame> spawnInbox(int index) {
+Map<Long, Long> epochs = new HashMap<>();
+Behavior<InboundFrame> behavior = Behaviors.receiveMessage(frame -> {
             frame.release();
             try {
-                receive(frame.brokerId(), frame.bytes());
+                receive(frame.brokerId(), frame.bytes(), epochs);
             } catch (Exception e) { // Akka's serializers throw checked exceptions without declaring them.
                 connections.rejections().onInvalidMessage("broker " + frame.brokerId(), e.toString());
             }
             return Behaviors.same();
         });
-        ActorRef<InboundFrame> inbox = system.systemActorOf(behavior, "peer-inbox", Props.empty());
-        connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
+        return system.systemActorOf(behavior, "peer-inbox-" + index, Props.empty());
+}
+
+/** Starts to receive messages. Those of different brokers are deserialized and delivered in parallel. Call it once. */
+public void start() {
+List<ActorRef<InboundFrame>> inboxes = IntStream.range(0, connections.threads()).mapToObj(this::spawnInbox).toList();
+connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
             @Override
             public void onFrame(InboundFrame frame) {
-                inbox.tell(frame);
+                inboxes.get(Math.floorMod(frame.brokerId(), inboxes.size())).tell(frame);
             }
 
             @Override
@@ -198,12 +201,12 @@ public final class PeerMessaging extends ActorRefResolver {
                 frame);
     }
 
-    private void receive(int from, ByteBuffer frame) throws NotSerializableException {
+    /** @param epochs the highest epoch that this inbox has received, by the sender's boot id */
+private void receive(int from, ByteBuffer frame, Map<Long, Long> epochs) throws NotSerializableException {
         long bootId = frame.getLong();
         long epoch = frame.getLong();
         if (frame.getLong() != connections.self().bootId()
-                || !isCurrent(from, bootId, epoch)
-                || !frame.hasRemaining()) {
+                || !isCurrent(from, bootId, epoch, epochs) || !frame.hasRemaining()) {
             return;
         }
         String name = LengthPrefixed.getString(frame);
@@ -221,7 +224,7 @@ public final class PeerMessaging extends ActorRefResolver {
         }
     }
 
-    private boolean isCurrent(int from, long bootId, long epoch) {
+    private boolean isCurrent(int from, long bootId, long epoch, Map<Long, Long> epochs) {
         Long known = epochs.get(bootId);
         if (known != null && epoch <= known) {
             return epoch == known;

@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import io.millrace.testing.Await;
 import io.millrace.testing.Ports;
 import java.io.DataInputStream;
@@ -33,13 +34,22 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
     static final Duration LONG_TIMEOUT = Duration.ofSeconds(30);
 
     static final int HANDSHAKES_MAX = 16;
+
+/** Gives each link two data connections. */
+static final int THREADS = 4;
     private static final AtomicLong LAST_BOOT_ID = new AtomicLong(100);
 
     final PeerConnections connections;
     final BlockingQueue<InboundFrame> received = new LinkedBlockingQueue<>();
     final BlockingQueue<Integer> unreachable = new LinkedBlockingQueue<>();
 
-    /** The port is reserved, because other peers keep connecting to it after this one has closed. */
+    /** The plaintext data connections that the proxy has accepted. */
+final List<Socket> dataSockets = new CopyOnWriteArrayList<>();
+
+/** The connections whose bytes the proxy discards. */
+final List<Socket> blackHoled = new CopyOnWriteArrayList<>();
+
+/** The port is reserved, because other peers keep connecting to it after this one has closed. */
     private final ServerSocket proxy = new ServerSocket(Ports.reserveOne(), 50, InetAddress.getLoopbackAddress());
 
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
@@ -51,13 +61,16 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
     }
 
     TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerTls> tls) throws IOException {
+this(brokerId, timeout, receiveTimeout, tls, THREADS); }
+
+TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerTls> tls, int loops) throws IOException {
         connections = PeerConnections.open(new PeerConnections.Settings(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 Optional.of("127.0.0.1"),
                 new PeerId(brokerId, LAST_BOOT_ID.incrementAndGet(), "127.0.0.1", proxy.getLocalPort()),
                 timeout,
                 () -> PeerFixtures.CLUSTER,
-                new PeerConnections.Limits(80 << 20, 64L << 20, 32 << 20, receiveTimeout, HANDSHAKES_MAX),
+                new PeerConnections.Limits(80 << 20, 64L << 20, 32 << 20, receiveTimeout, HANDSHAKES_MAX, loops),
                 tls));
         connections.register(PeerFixtures.GROUP, this);
         inBackground(() -> {
@@ -125,13 +138,14 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
             if (plaintext) {
                 Handshake handshake = Handshake.parse(ByteBuffer.wrap(in.readNBytes(in.readInt())));
                 from = handshake.from().brokerId();
-                awaitQuota(from);
-                PeerFixtures.write(server, handshake);
+                if (handshake.kind() == Handshake.Kind.DATA) { dataSockets.add(client); }
+awaitQuota(from);
+PeerFixtures.write(server, handshake);
             }
             byte[] buffer = new byte[64 * 1024];
             for (int end = in.read(buffer); end > 0; end = in.read(buffer)) {
                 int at = 0;
-                while (at < end) {
+                while (at < end && !blackHoled.contains(client)) {
                     int bytes = Math.min(end - at, awaitQuota(from));
                     server.getOutputStream().write(buffer, at, bytes);
                     at += bytes;

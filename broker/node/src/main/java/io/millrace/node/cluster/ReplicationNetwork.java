@@ -44,7 +44,9 @@ public final class ReplicationNetwork {
                 QUEUE_BYTES_MAX,
                 Math.max(cluster.receiveBytesMax(), largestFrameBytes),
                 cluster.receiveTimeout(),
-                (int) Math.max(1, Math.min(HANDSHAKES_MAX, descriptorsMax)));
+                (int) Math.max(1, Math.min(HANDSHAKES_MAX, descriptorsMax)),
+// With few cores, a second thread adds context switches but no parallelism.
+(Runtime.getRuntime().availableProcessors() + 1) / 2);
         try {
             return PeerConnections.open(new PeerConnections.Settings(
                     listen,
