@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import org.jspecify.annotations.Nullable;
 import io.millrace.raft.model.Payload;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -21,6 +22,9 @@ import java.util.TreeSet;
 record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals, int dataConnectionsMax) {
     static final int BYTES_MAX = 1 << 20;
 
+/** Replaces the size of {@code direct} if the set is that of the previous heartbeat on the connection. */
+private static final int UNCHANGED = -1;
+
 /** The response on a data connection, which only shows that this connection works. */
 static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0);
 
@@ -39,16 +43,23 @@ static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of
         }
     }
 
-    /** Returns the frame with its length prefix. */
-    ByteBuffer toFrame() {
+    /**
+     * Returns the frame with its length prefix.
+     *
+     * @param previous the last one sent on this connection; null if there is none, or if the peer runs release 2.0.0
+     */
+@SuppressWarnings("ReferenceEquality") // An unchanged set is the same instance, which takes constant time to check.
+ByteBuffer toFrame(@Nullable Heartbeat previous) {
+boolean unchanged = previous != null && previous.direct == direct;
+Set<Integer> listed = unchanged ? Set.of() : direct;
         int offerBytes = offers.stream()
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
         ByteBuffer frame = ByteBuffer.allocate(
-                25 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * direct.size() + offerBytes);
+                25 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
-        frame.putInt(direct.size());
-        direct.forEach(frame::putInt);
+        frame.putInt(unchanged ? UNCHANGED : listed.size());
+listed.forEach(frame::putInt);
         frame.putInt(offers.size());
         for (Offer offer : offers) {
             offer.peer.write(frame);
@@ -63,18 +74,16 @@ frame.put((byte) dataConnectionsMax);
     /**
      * Parses a frame without its length prefix.
      *
+     * @param previous the last one received on this connection, if any
      * @throws IllegalArgumentException if the frame is not a valid heartbeat
      */
-    static Heartbeat parse(ByteBuffer frame) {
+    static Heartbeat parse(ByteBuffer frame, @Nullable Heartbeat previous) {
         try {
             long bootId = frame.getLong();
             Payload state = readState(frame);
-            Set<Integer> direct = new TreeSet<>();
-            for (int left = readCount(frame); left > 0; left--) {
-                direct.add(frame.getInt());
-            }
-            List<Offer> offers = new ArrayList<>();
-            for (int left = readCount(frame); left > 0; left--) {
+            Set<Integer> direct = readDirect(frame, previous);
+List<Offer> offers = new ArrayList<>();
+            for (int left = checkCount(frame.getInt()); left > 0; left--) {
                 offers.add(new Offer(
                         PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
             }
@@ -94,8 +103,15 @@ return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax);
         return state;
     }
 
-    private static int readCount(ByteBuffer frame) {
-        int count = frame.getInt();
+    private static Set<Integer> readDirect(ByteBuffer frame, @Nullable Heartbeat previous) {
+int count = frame.getInt();
+if (count == UNCHANGED && previous != null) { return previous.direct; }
+Set<Integer> direct = new TreeSet<>();
+for (int left = checkCount(count); left > 0; left--) { direct.add(frame.getInt()); }
+return direct;
+}
+
+private static int checkCount(int count) {
         if (count < 0 || count > PeerLiveness.PEERS_MAX) {
             throw new IllegalArgumentException("A heartbeat lists " + count + " brokers");
         }

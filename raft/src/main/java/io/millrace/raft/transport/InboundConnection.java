@@ -45,7 +45,8 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     private final Listener listener;
     private volatile @Nullable PeerId peer;
 private Handshake.Kind kind = Handshake.Kind.LEGACY;
-    private long lastResponseNanos;
+    private @Nullable Heartbeat lastSent;
+private long lastResponseNanos;
     private volatile boolean closedLocally;
 
     /** @param tick the shortest interval between responses to incoming bytes */
@@ -146,7 +147,9 @@ write(monitor.heartbeatFor(sender.brokerId()));
 
     private void write(Heartbeat heartbeat) {
         if (channel.isWritable()) {
-            var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(heartbeat.toFrame()), channel.voidPromise());
+            ByteBuffer frame = heartbeat.toFrame(kind == Handshake.Kind.LEGACY ? null : lastSent);
+lastSent = heartbeat;
+var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(frame), channel.voidPromise());
         } else {
             reject("The peer does not read its heartbeats");
         }

@@ -135,7 +135,7 @@ this.link = link;
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         try {
             if (handshakeSent && channel.isOpen()) {
-                Heartbeat received = Heartbeat.parse(((ByteBuf) message).nioBuffer());
+                Heartbeat received = Heartbeat.parse(((ByteBuf) message).nioBuffer(), heartbeat);
                 heardMillis = monitor.nowMillis();
 heartbeat = received;
                 link.onHeartbeat(handshake.kind(), received);

@@ -52,7 +52,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     /** A broker is forgotten if it has been neither alive nor added again for this long. */
     private static final long FORGET_AFTER_MILLIS = 600_000;
 
-    private static final int TICKS_PER_TIMEOUT = 20;
+    static final int TICKS_PER_TIMEOUT = 20;
     private static final int TICKS_PER_PING = 2;
 private static final int TICKS_PER_DATA_PING = 4;
 
@@ -396,9 +396,9 @@ return link == null ? null : link.connectionFor(group);
     private void checkConnections() {
         try {
             ticks++;
-            routes().values().forEach(route -> addPeer(route.peer()));
+            for (PeerRoute route : routes().values()) { if (!route.isDirect()) { addPeer(route.peer()); } }
             if (ticks % TICKS_PER_TIMEOUT == 0) {
-                monitor.linkedPeers().keySet().forEach(this::addPeer); // They have no route during a withdrawal.
+                monitor.linkedPeers().keySet().forEach(this::addPeer); 
             }
             peers.forEach(this::checkConnection);
             monitor.onTick(peers.keySet());

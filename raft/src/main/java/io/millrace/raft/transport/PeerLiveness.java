@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import java.util.OptionalLong;
 import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -34,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  * <p>This is distance-vector routing with split horizon and a hop limit (RFC 2453, §3.4). It hides a partial network
  * partition from all layers above, as in Alfatafta et al., "Toward a Generic Fault Tolerance Technique for Partial
  * Network Partitioning" (OSDI 2020).
+ *
+ * <p>A broker receives heartbeats from all others, so one that changes nothing must not cause a scan of the links.
  */
 final class PeerLiveness {
     static final int PEERS_MAX = 1_024;
@@ -42,7 +45,10 @@ final class PeerLiveness {
     /** The longest route connects any five brokers that are connected at all. */
     static final int RELAYS_MAX = 3;
 
-    private static final long NEVER = Long.MIN_VALUE / 2;
+    /** With fewer links, an update costs less than the timer that would postpone it. */
+private static final int PACED_LINKS_MIN = 8;
+
+private static final long NEVER = Long.MIN_VALUE / 2;
 
     private static final class Link {
         /** The sender on the inbound connection, or null if there is none. */
@@ -66,6 +72,12 @@ final class PeerLiveness {
         /** When this link was last found closed or silent. */
         long brokenMillis = NEVER;
 
+/** The brokers to which the peer has no working link, and since when this broker knows that. */
+Map<Integer, Long> wantedSinceMillis = new TreeMap<>();
+
+/** Whether that map must be rebuilt, because the peer's links or this broker's routes have changed. */
+boolean wantedIsStale = true;
+
         long heardMillis() {
             return peer != null && heartbeat != null && heartbeat.bootId() == peer.bootId()
                     ? Math.min(inboundMillis, heartbeatMillis)
@@ -88,6 +100,16 @@ final class PeerLiveness {
     private long lastEpoch;
     private Vitals vitals = Vitals.UNKNOWN;
 
+/** The brokers whose link worked at the last update. The instance is replaced only if that changes. */
+private Set<Integer> direct = Set.of();
+
+/** Whether the last update found only direct routes on working links, and no offers. */
+private boolean steady;
+
+private boolean needsUpdate;
+private long updatedMillis = NEVER;
+private long entriesExamined;
+
     PeerLiveness(PeerId self, long timeoutMillis) {
         this.self = self;
         this.timeoutMillis = timeoutMillis;
@@ -96,13 +118,18 @@ final class PeerLiveness {
     /** Records that bytes have arrived on a broker's inbound connection. */
     void onInbound(PeerId peer, long nowMillis) {
         Link link = link(peer.brokerId());
-        link.peer = peer;
+        needsUpdate |= !steady || !direct.contains(peer.brokerId()) || !peer.equals(link.peer);
+link.peer = peer;
         link.inboundMillis = nowMillis;
     }
 
     void onHeartbeat(int brokerId, Heartbeat heartbeat, long nowMillis) {
         Link link = link(brokerId);
-        link.heartbeat = heartbeat;
+        Heartbeat last = link.heartbeat;
+needsUpdate |= !steady || !direct.contains(brokerId) || last == null || !heartbeat.offers().isEmpty()
+|| !heartbeat.state().equals(last.state()) || heartbeat.vitals().isWithdrawn() != last.vitals().isWithdrawn();
+link.wantedIsStale |= last == null || !heartbeat.direct().equals(last.direct());
+link.heartbeat = heartbeat;
         link.heartbeatMillis = nowMillis;
     }
 
@@ -117,6 +144,8 @@ final class PeerLiveness {
     private Link onClosed(int brokerId, long nowMillis) {
         Link link = link(brokerId);
         link.closures++;
+link.wantedIsStale = true;
+needsUpdate = true;
         if (!link.bypassed && isFresh(link.heardMillis(), nowMillis)) {
             link.lostMillis = nowMillis;
         }
@@ -124,7 +153,8 @@ final class PeerLiveness {
     }
 
     void setVitals(Vitals own) {
-        vitals = own;
+        needsUpdate |= own.isWithdrawn() != vitals.isWithdrawn();
+vitals = own;
     }
 
     /** Returns the vitals of the brokers whose link works, including those that have withdrawn. */
@@ -148,17 +178,42 @@ final class PeerLiveness {
                 && link.heartbeat.vitals().status() != Vitals.Status.WITHDRAWN;
     }
 
-    /** Forgets the links to all other brokers. */
-    void retain(Set<Integer> brokerIds) {
-        links.keySet().retainAll(brokerIds);
-    }
+    /** Looks for links that have fallen silent, and forgets the links to all but the known brokers. */
+void onTick(Set<Integer> known, long nowMillis) {
+needsUpdate |= links.keySet().retainAll(known) || !steady;
+for (int brokerId : direct) {
+needsUpdate = needsUpdate || !isWorking(link(brokerId), nowMillis);
+}
+}
+
+/** The limit is one tick below a third of the timeout, because a silence may be noticed only at the next tick. */
+private boolean isWorking(Link link, long nowMillis) {
+return !link.bypassed && nowMillis - link.heardMillis() < timeoutMillis / 3 - timeoutMillis / PeerConnections.TICKS_PER_TIMEOUT;
+}
+
+/**
+     * Returns the time until {@link #update} is due, or empty if it would change nothing. An update examines every link, so
+     * the pause between two updates grows with the links, up to 1% of the timeout at 100 links.
+     */
+OptionalLong updateDelayMillis(long nowMillis) {
+long pauseMillis = links.size() < PACED_LINKS_MIN ? 0 : timeoutMillis * Math.min(links.size(), 100) / 10_000;
+return needsUpdate ? OptionalLong.of(Math.max(0, updatedMillis + pauseMillis - nowMillis)) : OptionalLong.empty();
+}
+
+/** Returns how many links, routes and offers have been examined, as a measure of work that no machine affects. */
+long entriesExamined() { return entriesExamined; }
 
     private Link link(int brokerId) {
-        return links.computeIfAbsent(brokerId, id -> new Link());
+        entriesExamined++;
+return links.computeIfAbsent(brokerId, id -> new Link());
     }
 
     /** Chooses the routes, and returns one for each live broker. */
     Map<Integer, PeerRoute> update(long nowMillis) {
+long epochBefore = lastEpoch;
+if (steady) { // The updates that were skipped would have found no fresher route.
+chosen.replaceAll((brokerId, route) -> new Chosen(route.candidate, route.epoch, nowMillis));
+}
         Map<Integer, Chosen> next = new TreeMap<>();
         Map<Integer, PeerRoute> routes = new TreeMap<>();
         candidates(nowMillis).forEach((brokerId, candidates) -> {
@@ -190,8 +245,24 @@ final class PeerLiveness {
             }
         });
         chosen = next;
-        return Collections.unmodifiableMap(routes);
-    }
+        updateDirect(lastEpoch > epochBefore, nowMillis);
+needsUpdate = false;
+updatedMillis = nowMillis;
+return Collections.unmodifiableMap(routes); }
+
+private void updateDirect(boolean hasNewRoute, long nowMillis) {
+Set<Integer> working = new TreeSet<>();
+steady = chosen.values().stream().allMatch(route -> route.candidate.relays == 0);
+links.forEach((brokerId, link) -> {
+entriesExamined++;
+if (link.heartbeat != null && isWorking(link, nowMillis)) {
+working.add(brokerId);
+steady &= link.heartbeat.offers().isEmpty();
+} else { steady &= !chosen.containsKey(brokerId); }
+});
+if (hasNewRoute || !direct.containsAll(working)) { links.values().forEach(link -> link.wantedIsStale = true); }
+direct = working.equals(direct) ? direct : working;
+}
 
     private Map<Integer, List<Candidate>> candidates(long nowMillis) {
         Map<Integer, List<Candidate>> byBroker = new TreeMap<>();
@@ -208,8 +279,8 @@ final class PeerLiveness {
                     || vitals.isWithdrawn()) {
                 return;
             }
-            add.accept(new Candidate(
-                    new Path(link.peer, via, link.closures, 0), link.heartbeat.state(), 0, link.heardMillis()));
+            entriesExamined += 1 + link.heartbeat.offers().size();
+add.accept(new Candidate(new Path(link.peer, via, link.closures, 0), link.heartbeat.state(), 0, link.heardMillis()));
             for (Heartbeat.Offer offer : link.heartbeat.offers()) {
                 long heardMillis = Math.min(link.heardMillis(), link.heartbeatMillis - offer.silenceMillis());
                 if (isUsable(offer, via, heardMillis)) {
@@ -267,25 +338,49 @@ final class PeerLiveness {
         return nowMillis - heardMillis < timeoutMillis / 2;
     }
 
-    /** Returns the heartbeat for a broker, with the routes of the last {@link #update}. */
-    Heartbeat heartbeatFor(int brokerId, Payload state, long nowMillis) {
-        Set<Integer> direct = new TreeSet<>();
-        links.forEach((id, link) -> {
-            if (!link.bypassed && nowMillis - link.heardMillis() < timeoutMillis / 3) {
-                direct.add(id);
-            }
-        });
-        Heartbeat theirs = link(brokerId).heartbeat;
-        List<Heartbeat.Offer> offers = new ArrayList<>();
-        chosen.forEach((id, route) -> {
-            Candidate own = route.candidate;
-            if (id != brokerId
-                    && own.path.via != brokerId
-                    && (theirs == null || !theirs.direct().contains(id))) {
-                int silenceMillis = (int) (nowMillis - own.heardMillis);
-                offers.add(new Heartbeat.Offer(own.path.peer, own.state, own.relays, route.epoch, silenceMillis));
-            }
-        });
-        return new Heartbeat(self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX);
-    }
+    /**
+     * Returns the heartbeat for a broker, with the routes of the last {@link #update}.
+     *
+     * <p>A direct route is offered only if it still worked when the receiver reported its own link as broken. Otherwise,
+     * when a rack falls silent, every broker would offer all of that rack's dying routes to every other broker.
+     */
+Heartbeat heartbeatFor(int brokerId, Payload state, long nowMillis) {
+List<Heartbeat.Offer> offers = new ArrayList<>();
+for (var wanted = wantedBy(brokerId, nowMillis).entrySet().iterator(); wanted.hasNext(); ) {
+Map.Entry<Integer, Long> since = wanted.next();
+entriesExamined++;
+Chosen route = chosen.get(since.getKey());
+long heardMillis = route == null ? NEVER : lastHeardMillis(route.candidate);
+if (route != null && (route.candidate.relays > 0 || heardMillis > since.getValue() - timeoutMillis / 6)) {
+Candidate own = route.candidate;
+offers.add(new Heartbeat.Offer(own.path.peer, own.state, own.relays, route.epoch, (int) (nowMillis - heardMillis)));
+} else if (route == null || !direct.contains(since.getKey())) {
+wanted.remove(); // The update that finds the route working again has the map rebuilt.
+}
+}
+return new Heartbeat(self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX);
+}
+
+private Map<Integer, Long> wantedBy(int brokerId, long nowMillis) {
+Link link = link(brokerId);
+if (link.wantedIsStale) {
+Set<Integer> theirs = link.heartbeat == null ? Set.of() : link.heartbeat.direct();
+Map<Integer, Long> wanted = new TreeMap<>();
+chosen.forEach((id, route) -> {
+entriesExamined++;
+if (id != brokerId && route.candidate.path.via != brokerId && !theirs.contains(id)) {
+wanted.put(id, link.wantedSinceMillis.getOrDefault(id, nowMillis));
+}
+});
+link.wantedSinceMillis = wanted;
+link.wantedIsStale = false;
+}
+return link.wantedSinceMillis;
+}
+
+/** A link may have been heard since the last update, because that alone causes none. */
+private long lastHeardMillis(Candidate route) {
+Link link = links.get(route.path.via);
+return route.relays == 0 && link != null && link.closures == route.path.closures ? Math.max(route.heardMillis, link.heardMillis()) : route.heardMillis;
+}
 }

@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import java.util.concurrent.TimeUnit;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RunningClock;
 import io.millrace.raft.model.Payload;
@@ -25,7 +26,7 @@ final class PeerMonitor {
     private final EventLoop loop;
     private final ReceiverRegistry receivers;
     private final List<Consumer<Map<Integer, PeerRoute>>> subscribers = new ArrayList<>();
-    private final AtomicBoolean updateScheduled = new AtomicBoolean();
+    private boolean updateScheduled;
     private volatile Map<Integer, PeerRoute> routes = Map.of();
     private volatile Payload state = Payload.EMPTY;
 
@@ -96,22 +97,26 @@ final class PeerMonitor {
 
     /** Applies the timeouts, and forgets all but the known brokers. */
     synchronized void onTick(Set<Integer> known) {
-        liveness.retain(known);
+        liveness.onTick(known, clock.millis());
         scheduleUpdate();
     }
 
     private void scheduleUpdate() {
-        if (updateScheduled.compareAndSet(false, true)) {
-            EventLoops.submit(loop, this::update);
-        }
-    }
+if (!updateScheduled) {
+liveness.updateDelayMillis(clock.millis()).ifPresent(delayMillis -> {
+updateScheduled = true;
+EventLoops.submit(loop, delayMillis == 0 ? this::update : () -> {
+var unused = loop.schedule(this::update, delayMillis, TimeUnit.MILLISECONDS);
+});
+});
+}}
 
     private void update() {
-        updateScheduled.set(false);
         Map<Integer, PeerRoute> before = routes;
         Map<Integer, PeerRoute> after;
         synchronized (this) {
-            after = liveness.update(clock.millis());
+            updateScheduled = false;
+after = liveness.update(clock.millis());
         }
         if (after.equals(before) || loop.isShuttingDown()) {
             return;

@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.junit.jupiter.params.ParameterizedTest;
 import java.util.concurrent.ConcurrentHashMap;
@@ -89,8 +90,8 @@ private TestPeer broker(int id) throws IOException {
     void heartbeatOfRelease2HasNoVitalsAndAllowsNoDataConnections() {
         ByteBuffer frame = ByteBuffer.allocate(20).putLong(0, 5);
 
-        assertThat(Heartbeat.parse(frame).vitals()).isEqualTo(Vitals.UNKNOWN);
-assertThat(Heartbeat.parse(frame.rewind()).dataConnectionsMax()).isZero();
+        assertThat(Heartbeat.parse(frame, null).vitals()).isEqualTo(Vitals.UNKNOWN);
+assertThat(Heartbeat.parse(frame.rewind(), null).dataConnectionsMax()).isZero();
     }
 
     @Test
@@ -325,7 +326,7 @@ loops = 1; // Several loops do not see the connections in the order of their arr
             broker(1).connections.addPeer(id(2, unresponsive.getLocalPort()));
             try (Socket socket = unresponsive.accept()) {
                 socket.getOutputStream()
-                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0).toFrame()
+                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0).toFrame(null)
                                 .array());
                 awaitClosed(socket);
             }
@@ -452,6 +453,21 @@ return sender.send(2, new byte[10_000]);
 });
 
 assertThat(to.getInputStream().readNBytes(10_000)).hasSize(10_000);
+}
+}
+
+    @Test
+void unchangedLinksAreOmittedExceptForRelease2() throws Exception {
+TestPeer receiver = broker(2);
+try (Socket old = connectWithHandshake(receiver);
+Socket current = connect(receiver, new Handshake(CLUSTER, id(3, 1), 2, Handshake.Kind.MAIN))) {
+assertThat(readHeartbeat(current).direct()).isEmpty();
+receiver.connections.announce(Payload.EMPTY);
+write(old, 0, new byte[0]);
+write(current, 0, new byte[0]);
+
+assertThat(readHeartbeat(old).direct()).isEmpty();
+assertThatThrownBy(() -> readHeartbeat(current)).hasMessage("A heartbeat lists -1 brokers");
 }
 }
 }

@@ -47,7 +47,7 @@ final class PeerFixtures {
 
     static Heartbeat readHeartbeat(Socket socket) throws IOException {
         DataInputStream in = new DataInputStream(socket.getInputStream());
-        return Heartbeat.parse(ByteBuffer.wrap(in.readNBytes(in.readInt())));
+        return Heartbeat.parse(ByteBuffer.wrap(in.readNBytes(in.readInt())), null);
     }
 
     /** Skips heartbeats until the other side closes the connection. */

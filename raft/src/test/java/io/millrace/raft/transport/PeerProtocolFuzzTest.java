@@ -39,19 +39,19 @@ class PeerProtocolFuzzTest {
     void heartbeat(byte[] input) {
         Heartbeat heartbeat;
         try {
-            heartbeat = Heartbeat.parse(ByteBuffer.wrap(input));
+            heartbeat = Heartbeat.parse(ByteBuffer.wrap(input), Heartbeat.EMPTY);
         } catch (IllegalArgumentException rejected) {
             return;
         }
-        ByteBuffer frame = heartbeat.toFrame();
+        ByteBuffer frame = heartbeat.toFrame(null);
         assertThat(frame.getInt()).isEqualTo(frame.remaining());
-        assertThat(Heartbeat.parse(frame)).isEqualTo(heartbeat);
+        assertThat(Heartbeat.parse(frame, null)).isEqualTo(heartbeat);
 
         PeerLiveness liveness = new PeerLiveness(PeerFixtures.id(1, 1), 2_000);
         liveness.onInbound(new PeerId(2, heartbeat.bootId(), "host", 1), 0);
         liveness.onHeartbeat(2, heartbeat, 0);
         assertThat(liveness.update(0)).containsKey(2).doesNotContainKey(1);
         Heartbeat forwarded = liveness.heartbeatFor(3, Payload.EMPTY, 0);
-        assertThat(Heartbeat.parse(forwarded.toFrame().position(Integer.BYTES))).isEqualTo(forwarded);
+        assertThat(Heartbeat.parse(forwarded.toFrame(null).position(Integer.BYTES), null)).isEqualTo(forwarded);
     }
 }

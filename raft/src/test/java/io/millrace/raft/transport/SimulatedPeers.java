@@ -1,5 +1,9 @@
 package io.millrace.raft.transport;
 
+import org.jspecify.annotations.Nullable;
+import java.util.HashSet;
+import java.util.Set;
+import java.nio.ByteBuffer;
 import io.millrace.common.net.RunningClock;
 import io.millrace.raft.model.Payload;
 import java.time.Duration;
@@ -22,7 +26,7 @@ final class SimulatedPeers {
     static final int TIMEOUT_MILLIS = 2_000;
     static final int TICK_MILLIS = TIMEOUT_MILLIS / 20;
     static final int DELAY_MILLIS_MAX = 30;
-    private static final int STEP_MILLIS = 10;
+    static final int STEP_MILLIS = 10;
 
     final Random random;
     final List<Broker> brokers = new ArrayList<>();
@@ -30,11 +34,13 @@ final class SimulatedPeers {
     final boolean[][] cut;
 
     private final List<Connection> connections = new ArrayList<>();
-    private long nowMillis;
+    private final Set<Integer> ids = new HashSet<>();
+private long nowMillis;
 
     SimulatedPeers(int size, long seed) {
         random = new Random(new SplittableRandom(seed).nextLong());
         cut = new boolean[size][size];
+IntStream.range(0, size).forEach(ids::add);
         IntStream.range(0, size).forEach(id -> brokers.add(new Broker(id)));
     }
 
@@ -64,8 +70,9 @@ final class SimulatedPeers {
         final PeerId self;
         Map<Integer, PeerRoute> routes = Map.of();
         boolean paused;
+long heartbeatBytes;
 
-        private final PeerLiveness liveness;
+        final PeerLiveness liveness;
         private final RunningClock clock =
                 new RunningClock(() -> nowMillis * 1_000_000, Duration.ofMillis(2L * TICK_MILLIS));
         private final Map<Integer, Connection> inbound = new TreeMap<>();
@@ -73,7 +80,7 @@ final class SimulatedPeers {
         private boolean crashed;
         private long nextTickMillis = nowMillis + random.nextInt(2 * TICK_MILLIS);
         private int ticks;
-        private boolean updateScheduled;
+        
 
         private Broker(int id) {
             this.id = id;
@@ -103,10 +110,9 @@ final class SimulatedPeers {
                 nextTickMillis = nowMillis + TICK_MILLIS;
                 ticks++;
                 brokers.stream().filter(other -> other.id != id).forEach(this::checkConnection);
-                updateScheduled = true;
-            }
-            if (updateScheduled) {
-                updateScheduled = false;
+                liveness.onTick(ids, clock.millis());
+}
+if (liveness.updateDelayMillis(clock.millis()).orElse(-1) == 0) {
                 update();
             }
         }
@@ -153,7 +159,9 @@ final class SimulatedPeers {
         final Broker to;
         final Queue<Packet> forward = new ArrayDeque<>();
         final Queue<Packet> backward = new ArrayDeque<>();
-        boolean established;
+        @Nullable Heartbeat sent;
+@Nullable Heartbeat received;
+boolean established;
         long heardMillis;
         long responseMillis = -TICK_MILLIS;
 
@@ -174,8 +182,7 @@ final class SimulatedPeers {
                     && receiver.isRunning()
                     && !cut[sender.id][receiver.id]) {
                 packets.remove().onArrival.run();
-                receiver.updateScheduled = true;
-            }
+                }
         }
 
         void onHandshake() {
@@ -201,11 +208,15 @@ final class SimulatedPeers {
 
         void sendHeartbeat() {
             Heartbeat heartbeat = to.liveness.heartbeatFor(from.id, Payload.EMPTY, to.clock.millis());
-            send(backward, () -> {
+            ByteBuffer frame = heartbeat.toFrame(sent);
+sent = heartbeat;
+send(backward, () -> {
                 if (equals(from.outbound.get(to.id))) {
                     established = true;
                     heardMillis = from.clock.millis();
-                    from.liveness.onHeartbeat(to.id, heartbeat, heardMillis);
+                    from.heartbeatBytes += frame.remaining();
+received = Heartbeat.parse(frame.position(Integer.BYTES), received);
+from.liveness.onHeartbeat(to.id, received, heardMillis);
                 }
             });
         }
