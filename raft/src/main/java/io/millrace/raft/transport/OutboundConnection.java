@@ -43,7 +43,7 @@ private final OutboundLink link;
     private final @Nullable PeerTlsHandler tls;
     private final PeerRejections rejections;
     private final PeerMonitor monitor;
-    private final SendQueue queue = new SendQueue();
+    private final SendQueue queue;
     private final Runnable scheduleWrite = this::scheduleWrite;
     private final AtomicBoolean writeScheduled = new AtomicBoolean();
 
@@ -56,21 +56,25 @@ private final OutboundLink link;
 private boolean handshakeSent;
 
     /** @param channel a channel whose pipeline already has its {@link PeerTlsHandler}, if it uses TLS */
-    OutboundConnection(Channel channel, Handshake handshake, OutboundLink link, PeerRejections rejections, PeerMonitor monitor) {
+    OutboundConnection(Channel channel, Handshake handshake, OutboundLink link, SendBudget budget, PeerRejections rejections, PeerMonitor monitor) {
         this.channel = channel;
         this.handshake = handshake;
 this.link = link;
+this.queue = new SendQueue(budget);
         this.tls = channel.pipeline().get(PeerTlsHandler.class);
         this.rejections = rejections;
         this.monitor = monitor;
         this.heardMillis = monitor.nowMillis();
-        channel.closeFuture().addListener(closed -> link.close());
+        channel.closeFuture().addListener(closed -> { queue.close(); link.close(); });
 }
 
-/** Returns the bytes that wait in this group's lane. Thread-safe. */
-    long queuedBytes(GroupKey group) {
-        return queue.bytes(group);
-    }
+/** Returns whether a group's lane is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe. */
+boolean admits(GroupKey group, long laneBytesMax, boolean isBulk) {
+return queue.bytes(group) <= laneBytesMax && queue.admits(group, isBulk);
+}
+
+/** Thread-safe. */
+void onTick(boolean pings) { queue.onTick(); if (pings) { ping(); } }
 
     /** Queues a frame in this group's lane. The heap buffers are read later. Thread-safe. */
     void send(GroupKey group, List<ByteBuffer> frame) {
@@ -158,8 +162,8 @@ heartbeat = received;
         close();
     }
 
-    /** Sends an empty frame, unless other frames are waiting. Any bytes make the peer respond. Thread-safe. */
-    void ping() {
+    /** Sends an empty frame, unless other frames are waiting. Any bytes make the peer respond. */
+    private void ping() {
         if (isAccepted() && queue.bytes() == 0) {
             send(ReservedAddresses.ACTORS, List.of());
         } else {

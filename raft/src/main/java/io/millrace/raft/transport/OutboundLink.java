@@ -74,11 +74,9 @@ final class OutboundLink {
         return connections.get(group.id() > 0 && dataConnections > 0 ? 1 + (int) ((hash * dataConnections) >>> 32) : 0);
     }
 
-    void ping(boolean includingData) {
-        for (int i = 0; i < (includingData ? connections.size() : 1); i++) {
-            connections.get(i).ping();
-        }
-    }
+    void onTick(boolean pingsMain, boolean pingsData) {
+for (int i = 0; i < connections.size(); i++) { connections.get(i).onTick(i == 0 ? pingsMain : pingsData); }
+}
 
     /** Returns when the connection that has been silent longest was last heard, on the monitor's clock. */
     long heardMillis() {

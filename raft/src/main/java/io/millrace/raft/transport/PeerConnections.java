@@ -88,13 +88,14 @@ private static final int TICKS_PER_DATA_PING = 4;
      *
      * @param frameBytesMax the largest frame accepted
      * @param queueBytesMax the limit for each lane of a {@link SendQueue}; further frames are dropped
+     * @param sendBytesMax the {@link SendBudget} for all lanes together
      * @param receiveBytesMax the limit for partly received frames, and separately for frames that wait for a member
      * @param receiveTimeout the time to complete a handshake or a partly received frame
      * @param handshakesMax the limit for inbound connections that have not completed the handshake
      * @param threads the number of event loops
      */
     public record Limits(
-            int frameBytesMax, long queueBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax, int threads) {
+            int frameBytesMax, long queueBytesMax, long sendBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax, int threads) {
         int handshakesPerAddressMax() {
             return Math.max(1, handshakesMax / 2);
         }
@@ -142,7 +143,8 @@ private final EventLoop controlLoop;
     private final LongAdder framesSent = new LongAdder();
     private final LongAdder framesDropped = new LongAdder();
     private final PeerRejections rejections = new PeerRejections();
-    private final ReceiveMemoryPool receiveMemory;
+    private final SendBudget sendBudget;
+private final ReceiveMemoryPool receiveMemory;
     private final ReceiverRegistry receivers;
     private final PeerListener listener;
     private final PeerMonitor monitor;
@@ -172,7 +174,8 @@ this.controlLoop = outboundLoops.get(0);
 this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
                 "replication-tls-in", settings.limits().handshakesMax());
         this.outboundHandshakes = PeerTlsHandler.newHandshakeExecutor("replication-tls-out", OUTBOUND_HANDSHAKES_MAX);
-        this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
+        this.sendBudget = new SendBudget(settings.limits().sendBytesMax());
+this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
         this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
         this.monitor = new PeerMonitor(settings, controlLoop, receivers);
         this.listener =
@@ -315,7 +318,8 @@ public PeerId self() {
         }
         // Relayed frames must not displace this broker's own, so they get only half of a lane.
         long bytesMax = settings.limits().queueBytesMax() / (header.relays() > 0 ? 2 : 1);
-        if (connection.queuedBytes(header.group()) > bytesMax) {
+        boolean isBulk = header.group().id() > 0 || (header.relays() > 0 && !header.group().isMetadata());
+if (!connection.admits(header.group(), bytesMax, isBulk)) {
             framesDropped.increment();
             return false;
         }
@@ -324,11 +328,13 @@ public PeerId self() {
         return true;
     }
 
-    /** Returns the bytes that wait in a group's lane on the route to a broker. */
-    long queuedBytes(int brokerId, GroupKey group) {
-        OutboundConnection connection = connectionOf(routes().get(brokerId), group);
-        return connection == null ? 0 : connection.queuedBytes(group);
-    }
+    /** Returns whether a large message should wait, because of its lane on the route to a broker or because of the budget. */
+boolean isCongested(int brokerId, GroupKey group, long laneBytesMax) {
+OutboundConnection connection = connectionOf(routes().get(brokerId), group);
+return connection != null && !connection.admits(group, laneBytesMax, true);
+}
+
+long sendBufferBytes() { return sendBudget.bytes(); }
 
     private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route, GroupKey group) {
         return route == null ? null : connectionTo(route.via(), group);
@@ -419,8 +425,7 @@ resolveAndConnect(brokerId, peer, now);
 } else if (now - link.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS
  || link.dataSilenceMillis() > settings.timeout().toMillis()) {
 link.close();
-} else if (ticks % TICKS_PER_PING == 0) {
-link.ping(ticks % TICKS_PER_DATA_PING == 0);
+} else { link.onTick(ticks % TICKS_PER_PING == 0, ticks % TICKS_PER_DATA_PING == 0);
 }
 }
 
@@ -468,7 +473,7 @@ EventLoops.configure(channel);
             SSLEngine engine = tls.newClientEngine(peer.address.getHostString(), peer.address.getPort());
             channel.pipeline().addLast(new PeerTlsHandler(tls, engine, channel, outboundHandshakes));
         });
-        OutboundConnection connection = new OutboundConnection(channel, handshake, link, rejections, monitor);
+        OutboundConnection connection = new OutboundConnection(channel, handshake, link, sendBudget, rejections, monitor);
         channel.pipeline()
                 .addLast(
                         new LengthFieldBasedFrameDecoder(Heartbeat.BYTES_MAX, 0, Integer.BYTES, 0, Integer.BYTES),

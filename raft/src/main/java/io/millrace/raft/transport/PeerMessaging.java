@@ -140,13 +140,13 @@ connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
     /**
      * Sends a message of about {@code bytes} bytes to a local or remote actor.
      *
-     * @return false if the message was not sent because {@link #WINDOW_BYTES} are waiting for the actor's broker
+     * @return false if the message was not sent because {@link #WINDOW_BYTES} are waiting for the actor's broker, or
+     *     the memory for all send queues is short
      */
     public static <T> boolean tryTell(ActorRef<T> to, T message, int bytes) {
         if (bytes > SMALL_MESSAGE_BYTES
                 && to instanceof PeerRef<T> remote
-                && remote.messaging().connections.queuedBytes(remote.brokerId(), ReservedAddresses.ACTORS)
-                        >= WINDOW_BYTES) {
+                && remote.messaging().connections.isCongested(remote.brokerId(), ReservedAddresses.ACTORS, WINDOW_BYTES)) {
             return false;
         }
         to.tell(message);

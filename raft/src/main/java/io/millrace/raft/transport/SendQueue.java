@@ -23,6 +23,9 @@ final class SendQueue {
         final Queue<ByteBuffer[]> frames = new ConcurrentLinkedQueue<>();
 
         final AtomicLong bytes = new AtomicLong();
+
+/** The ticks since the lane was last empty. */
+final AtomicLong busyTicks = new AtomicLong();
     }
 
     private final Lane metadata = new Lane();
@@ -33,12 +36,35 @@ final class SendQueue {
     /** Incremented after a frame is queued, so the lanes always hold at least this many bytes. */
     private final AtomicLong totalBytes = new AtomicLong();
 
-    // Confined to the event loop
+    private final SendBudget budget;
+private boolean closed;
+
+// Confined to the event loop
     private int turn;
     private long turnBytes;
     private int nextPart;
 
-    long bytes() {
+    SendQueue(SendBudget budget) { this.budget = budget; budget.addLanes(lanes.size()); }
+
+/** @param isBulk whether the frame may carry records */
+boolean admits(GroupKey group, boolean isBulk) {
+Lane lane = laneOf(group);
+var bulk = lane.busyTicks.get() > 1 ? SendBudget.Priority.BACKLOG : SendBudget.Priority.RECORDS;
+return budget.admits(isBulk ? bulk : SendBudget.Priority.CONTROL, lane.bytes.get());
+}
+
+void onTick() {
+for (Lane lane : lanes) { lane.busyTicks.updateAndGet(ticks -> lane.frames.isEmpty() ? 0 : ticks + 1); }
+}
+
+/** Returns the queued bytes to the budget. Frames that are added later are not charged. Call it once. */
+synchronized void close() {
+closed = true;
+budget.addLanes(-lanes.size());
+budget.addBytes(-totalBytes.get());
+}
+
+long bytes() {
         return totalBytes.get();
     }
 
@@ -66,12 +92,12 @@ final class SendQueue {
         Lane lane = laneOf(group);
         lane.frames.add(parts);
         lane.bytes.addAndGet(Integer.BYTES + (long) bytes);
-        totalBytes.addAndGet(Integer.BYTES + (long) bytes);
+        charge(Integer.BYTES + (long) bytes);
     }
 
     /** Fills a buffer that has space for at most {@link #bytes()}. */
     void drainTo(ByteBuf buffer) {
-        totalBytes.addAndGet(-buffer.writableBytes());
+        charge(-buffer.writableBytes());
         while (buffer.isWritable()) {
             Lane lane = lanes.get(turn);
             if (lane.frames.isEmpty() || (copyFrame(lane, buffer) && turnBytes >= TURN_BYTES)) {
@@ -98,6 +124,12 @@ final class SendQueue {
         lane.bytes.addAndGet(-frameBytes);
         turnBytes += frameBytes;
         nextPart = 0;
+if (lane.frames.isEmpty()) { lane.busyTicks.lazySet(0); }
         return true;
     }
+
+    private synchronized void charge(long bytes) {
+totalBytes.addAndGet(bytes);
+if (!closed) { budget.addBytes(bytes); }
+}
 }

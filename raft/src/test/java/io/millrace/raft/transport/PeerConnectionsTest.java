@@ -470,4 +470,19 @@ assertThat(readHeartbeat(old).direct()).isEmpty();
 assertThatThrownBy(() -> readHeartbeat(current)).hasMessage("A heartbeat lists -1 brokers");
 }
 }
+
+    @Test
+void closedLinkReturnsItsBytesToTheBudget() throws Exception {
+TestPeer sender = broker(1);
+TestPeer receiver = broker(2);
+sender.connect(receiver);
+receiver.throttle(1, 0);
+byte[] large = new byte[1 << 20];
+while (sender.send(2, large)) {} // fills the queue
+assertThat(sender.connections.sendBufferBytes()).isPositive();
+
+receiver.close();
+
+Await.until("the budget is unused", () -> sender.connections.sendBufferBytes() == 0);
+}
 }

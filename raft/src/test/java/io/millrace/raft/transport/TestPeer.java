@@ -70,7 +70,7 @@ TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerT
                 new PeerId(brokerId, LAST_BOOT_ID.incrementAndGet(), "127.0.0.1", proxy.getLocalPort()),
                 timeout,
                 () -> PeerFixtures.CLUSTER,
-                new PeerConnections.Limits(80 << 20, 64L << 20, 32 << 20, receiveTimeout, HANDSHAKES_MAX, loops),
+                new PeerConnections.Limits(80 << 20, 64L << 20, 256L << 20, 32 << 20, receiveTimeout, HANDSHAKES_MAX, loops),
                 tls));
         connections.register(PeerFixtures.GROUP, this);
         inBackground(() -> {

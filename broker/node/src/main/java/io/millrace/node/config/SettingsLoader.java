@@ -59,7 +59,7 @@ public final class SettingsLoader {
             "the native protocol now uses millrace.client.advertised-port; delete the setting and its port mapping");
 
     private static final long SMALL_HEAP_BYTES = 768L << 20;
-    /** The value of both {@code receive-memory} settings in reference.conf. */
+    /** The value of {@code client.receive-memory} in reference.conf. */
     private static final long RECEIVE_BYTES_DEFAULT = 64L << 20;
 
     private final List<String> problems = new ArrayList<>();
@@ -111,7 +111,7 @@ public final class SettingsLoader {
                     .withFallback(fromEnvironment(environment))
                     .withFallback(fromFile);
             Config defaults = defaultsForHeap(Runtime.getRuntime().maxMemory())
-                    .withFallback(millraceReferenceConfigs())
+                    .withFallback(ConfigFactory.parseMap(Map.of("millrace.cluster.receive-memory", Runtime.getRuntime().maxMemory() / 8), "default of 1/8 of the heap")).withFallback(millraceReferenceConfigs())
                     .withFallback(reference);
             return given.withFallback(
                             defaultRequestSize(given.withFallback(defaults).resolve()))
@@ -152,7 +152,6 @@ public final class SettingsLoader {
         return ConfigFactory.parseMap(
                 Map.of(
                         "millrace.client.receive-memory", receiveBytes,
-                        "millrace.cluster.receive-memory", receiveBytes,
                         "millrace.client.pending-bytes", heapBytes / 8,
                         "millrace.client.response-memory", heapBytes / 8,
                         "millrace.client.connection-bytes", heapBytes / 16),

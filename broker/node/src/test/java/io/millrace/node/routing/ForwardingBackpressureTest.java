@@ -59,7 +59,7 @@ class ForwardingBackpressureTest {
                     new PeerId(brokerId, brokerId, "127.0.0.1", port),
                     Duration.ofSeconds(30),
                     () -> "cluster",
-                    new PeerConnections.Limits(4 << 20, 1 << 30, 1 << 30, TIMEOUT, 8, 1),
+                    new PeerConnections.Limits(4 << 20, 1 << 30, 1 << 30, 1 << 30, TIMEOUT, 8, 1),
                     Optional.empty()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
