@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import io.millrace.node.cluster.membership.RestartPlanner;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -223,7 +224,7 @@ final class NodeWiring {
                     resources.listeners.peers(),
                     metadata,
                     liveness,
-                    () -> !ledPartitions.hasLaggingMembers() && !hasUnusableReplica.getAsBoolean(),
+                    () -> !ledPartitions.hasLaggingMembers(replica -> RestartPlanner.membersDown(metadata.current(), replica, liveness::isAlive)) && !hasUnusableReplica.getAsBoolean(),
                     settings.remoteStorage().url().isPresent(),
                     replicas.metadataReplica()::tell,
                     replicas.whenShardRunning(),

@@ -1,5 +1,6 @@
 package io.millrace.partition.metrics;
 
+import java.util.function.ToLongFunction;
 import io.millrace.partition.routing.ReplicaId;
 import java.util.Map;
 import java.util.Optional;
@@ -26,7 +27,8 @@ public final class LedPartitions {
         meters.forEach(action);
     }
 
-    public boolean hasLaggingMembers() {
-        return meters.values().stream().anyMatch(meter -> meter.laggingMembers() > 0);
-    }
+    /** Returns whether a partition has more lagging members than the caller expects. */
+public boolean hasLaggingMembers(ToLongFunction<ReplicaId> expected) {
+return meters.entrySet().stream().anyMatch(led -> led.getValue().laggingMembers() > 0 && led.getValue().laggingMembers() > expected.applyAsLong(led.getKey()));
+}
 }

@@ -106,12 +106,13 @@ public final class AkkaMembers {
      * members that it cannot reach itself, so nothing is downed until it has recorded that for all of them.
      */
     void apply(MembershipRules.Plan plan) {
+Set<Incarnation> unreachable = new HashSet<>(plan.unreachable());
         others.forEach((id, member) -> PeerFailureDetector.report(
                 cluster.failureDetector(),
                 member.address(),
-                !plan.unreachable().contains(id) && !member.status().equals(MemberStatus.down())));
+                !unreachable.contains(id) && !member.status().equals(MemberStatus.down())));
         Map<Incarnation, Member> down = new HashMap<>(others);
-        down.keySet().retainAll(plan.down());
+        down.keySet().retainAll(new HashSet<>(plan.down()));
         if (down.values().stream().map(this::ownObservationOf).noneMatch(Reachability.Reachable$.MODULE$::equals)) {
             down.forEach((id, member) -> {
                 if (downed.add(id) && !member.status().equals(MemberStatus.down())) {

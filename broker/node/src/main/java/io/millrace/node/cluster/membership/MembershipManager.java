@@ -58,9 +58,6 @@ public final class MembershipManager {
     private static final Duration STEP_INTERVAL = Duration.ofMillis(100);
     private static final long SYNC_CHECK_MILLIS = 1_000;
 
-    /** A Raft group with fewer voters loses its majority when one of them restarts. */
-    private static final int REDUNDANT_VOTERS_MIN = 3;
-
     /** What the manager reports to the broker. */
     public enum Event {
         /** This broker can host replicas. */
@@ -72,7 +69,7 @@ public final class MembershipManager {
     /**
      * The parts of the broker that the manager uses. All are thread-safe.
      *
-     * @param isInSync whether the local replicas work, and the followers of the local leaders keep up
+     * @param isInSync whether the local replicas work, and the live followers of the local leaders keep up
      * @param proposer sends a proposal to the local metadata replica
      * @param shardRunning completes when the shard for this broker's replicas has started
      */
@@ -190,7 +187,7 @@ public final class MembershipManager {
                 metadata.members(),
                 metadata.quorum().voters(),
                 metadata.brokers().keySet(),
-                () -> isRedundant(metadata, self.brokerId()));
+                (candidates, absent) -> RestartPlanner.restartable(metadata, candidates, absent));
         return new MembershipRules.Observation(known, live, akka.refresh(), akka.quarantined());
     }
 
@@ -202,8 +199,7 @@ public final class MembershipManager {
                 localController().isPresent(),
                 services.proxy.needsController(),
                 settled,
-                !services.hasStore,
-                true);
+                !services.hasStore, true, isShuttingDown() ? MemberState.Restart.IMMINENT : rules.restart());
     }
 
     /** Only a detached broker reads the result, so the partitions are not scanned while there is none. */
@@ -218,30 +214,11 @@ public final class MembershipManager {
         }
         return inSync
                 && routes.values().stream().allMatch(route -> route.isDirect() && !route.suspected())
-                && CoordinatedShutdown.get(context.getSystem())
-                        .getShutdownReason()
-                        .isEmpty();
-    }
+                && !isShuttingDown(); }
 
-    static boolean isRedundant(ClusterMetadata metadata, int brokerId) {
-        Predicate<Collection<Integer>> survives =
-                voters -> voters.size() >= REDUNDANT_VOTERS_MIN || !voters.contains(brokerId);
-        MetadataQuorum quorum = metadata.quorum();
-        return survives.test(quorum.voters())
-                && quorum.recovering().isEmpty()
-                && metadata.brokers().keySet().containsAll(quorum.voters())
-                && metadata.topics().values().stream().allMatch(topic -> IntStream.range(0, topic.partitionCount())
-                        .allMatch(partition -> survives.test(topic.replicas(partition))
-                                && survives.test(topic.targetReplicas(partition))
-                                && (!topic.hasReplicaOn(brokerId, partition)
-                                        || TopicSettings.of(topic.settings())
-                                                .validateReplicationFactor(topic.replicas(partition)
-                                                                .size()
-                                                        - 1)
-                                                .isEmpty())));
-    }
+private boolean isShuttingDown() { return CoordinatedShutdown.get(context.getSystem()).getShutdownReason().isPresent(); }
 
-    private void updateSingleton(Phase akkaPhase) {
+private void updateSingleton(Phase akkaPhase) {
         if (rules.generation() == MemberState.DETACHED) {
             singleton.ifPresent(ControllerSingleton::stop);
             singleton = Optional.empty();

@@ -1,5 +1,9 @@
 package io.millrace.node.cluster.membership;
 
+import io.millrace.node.cluster.membership.MemberState.Restart;
+import java.util.stream.Collectors;
+import java.util.function.BinaryOperator;
+import java.util.HashSet;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.node.cluster.membership.MemberState.Phase;
@@ -23,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *  a silent member blocks a join, a leave or the controller  propose to down it
  *  no member is alive, or no single controller emerges       propose a new generation
  *  this broker was downed, or cannot join in time            detach, and keep serving
- *  this broker is detached, and all brokers are settled      restart, in order to rejoin
+ *  this broker is detached, and live brokers are settled     give notice, and restart in order to rejoin
  * </pre>
  */
 final class MembershipRules {
@@ -39,7 +43,10 @@ final class MembershipRules {
     /** The time for a join while a broker or link is down, when partitions may need this broker for their majority. */
     private static final long URGENT_JOIN_MILLIS = 5_000;
 
-    /** How long a silent broker is waited for if only unregistered ones wait, which have no partitions and no clients. */
+    /** Each join restarts Akka's convergence, so brokers that rejoin together get this much more time per broker. */
+private static final long REJOIN_MILLIS_PER_BROKER = 500;
+
+/** How long a silent broker is waited for if only unregistered ones wait, which have no partitions and no clients. */
     private static final long FIRST_START_MILLIS = 15_000;
 
     /** A member that is silent for this long is downed even if it blocks nothing. */
@@ -54,10 +61,10 @@ final class MembershipRules {
     /**
      * What the local metadata replica knows.
      *
-     * @param isRedundant whether every Raft group on this broker has a majority without it; may be slow
+     * @param restartable {@link RestartPlanner#restartable} for candidates and absent brokers; slow
      */
     record Metadata(
-            MemberDecisions decisions, Set<Integer> voters, Set<Integer> registered, BooleanSupplier isRedundant) {}
+            MemberDecisions decisions, Set<Integer> voters, Set<Integer> registered, BinaryOperator<Set<Integer>> restartable) {}
 
     /**
      * The input of one step.
@@ -70,7 +77,7 @@ final class MembershipRules {
             Metadata metadata, List<LiveBroker> live, List<Incarnation> members, Set<Incarnation> quarantined) {}
 
     /**
-     * The output of one step. Each action is repeated in later plans until it has had its effect.
+     * The output of one step. Each action except the restart is repeated in later plans until it has had its effect.
      *
      * @param unreachable the members that Akka must consider unreachable
      * @param down the members to down, once Akka considers them unreachable and therefore does not notify them
@@ -89,8 +96,8 @@ final class MembershipRules {
         QUARANTINE,
         NO_MEMBER,
         NO_CONTROLLER,
-        SETTLED
-    }
+        SETTLED,
+NOTICE }
 
     private final Incarnation self;
     private final long graceMillis;
@@ -99,7 +106,19 @@ final class MembershipRules {
     private final Map<Condition, Long> sinceMillis = new EnumMap<>(Condition.class);
     private final Map<Incarnation, Long> unreachableSinceMillis = new HashMap<>();
 
-    private long nowMillis;
+    /** The live brokers of the current step, by broker id. */
+private final Map<Integer, LiveBroker> liveById = new HashMap<>();
+
+/** The other brokers that no Raft group can count on in the current step. */
+private Set<Integer> absent = Set.of();
+
+/** Whether a Raft group needs this broker while those are absent, or null if that has not been computed. */
+private @Nullable Boolean needed;
+
+private Restart restart = Restart.NONE;
+private boolean stopping;
+private Set<Long> downedBootIds = Set.of();
+private long nowMillis;
     private MemberDecisions decisions = MemberDecisions.NONE;
     private long generation = MemberState.NONE;
 
@@ -122,7 +141,10 @@ final class MembershipRules {
         return generation;
     }
 
-    /** Returns whether this broker is detached, and is not about to start a generation. */
+    /** Returns the value for this broker's {@link MemberState#restart}. */
+Restart restart() { return restart; }
+
+/** Returns whether this broker is detached, and is not about to start a generation. */
     boolean isDetached() {
         return generation == MemberState.DETACHED && !mustSeed();
     }
@@ -137,21 +159,23 @@ final class MembershipRules {
         nowMillis = stepMillis;
         if (!decisions.equals(seen.metadata.decisions)) {
             decisions = seen.metadata.decisions;
+downedBootIds = new HashSet<>(decisions.downedBootIds());
             sinceMillis.remove(Condition.NO_CONTROLLER);
         }
-        LiveBroker own = find(seen, self).orElseThrow();
+        index(seen);
+LiveBroker own = find( self).orElseThrow();
         updateGeneration(seen, own.state.phase());
         Optional<LiveBroker> join = own.state.phase() == Phase.NOT_JOINED ? chooseSponsor(seen, own) : Optional.empty();
 
         boolean detached = generation == MemberState.DETACHED;
         List<Incarnation> unreachable = seen.members.stream()
                 .filter(member ->
-                        detached || find(seen, member).filter(this::belongs).isEmpty())
+                        detached || find( member).filter(this::belongs).isEmpty())
                 .toList();
-        unreachableSinceMillis.keySet().retainAll(unreachable);
+        unreachableSinceMillis.keySet().retainAll(new HashSet<>(unreachable));
         unreachable.forEach(member -> unreachableSinceMillis.putIfAbsent(member, nowMillis));
         List<Incarnation> down = unreachable.stream()
-                .filter(member -> detached || decisions.isDowned(member.bootId))
+                .filter(member -> detached || downedBootIds.contains(member.bootId))
                 .toList();
 
         long liveVoters = seen.live.stream()
@@ -163,8 +187,24 @@ final class MembershipRules {
                 areAllAlive(seen) ? 0 : MAJORITY_MILLIS);
         Optional<MetadataCommand.MemberChange> proposal = proposeGeneration(seen, hasMajority)
                 .or(() -> hasMajority && !detached ? proposeDowning(seen, unreachable) : Optional.empty());
-        return new Plan(unreachable, down, join, proposal, mayRestart(seen));
-    }
+        return new Plan(unreachable, down, join, proposal, mayRestart(seen, hasMajority)); }
+
+private void index(Observation seen) {
+Set<Integer> missing = new HashSet<>(seen.metadata.registered);
+liveById.clear();
+for (LiveBroker broker : seen.live) {
+liveById.put(broker.id.brokerId, broker);
+boolean stopsUnannounced = broker.state.restart() == Restart.UNKNOWN && !belongs(broker);
+if (broker.id.equals(self) || (broker.direct && broker.state.phase() == Phase.UP && !stopsUnannounced)) {
+missing.remove(broker.id.brokerId);
+}
+}
+if (!missing.equals(absent)) {
+absent = missing;
+needed = null;
+sinceMillis.remove(Condition.SETTLED);
+}
+}
 
     // This broker's own membership
 
@@ -193,10 +233,20 @@ final class MembershipRules {
             return hasHeld(Condition.JOINING, joining, STUCK_MILLIS + FIRST_START_MILLIS);
         }
         boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
-        return hasHeld(Condition.JOINING, joining, urgent ? URGENT_JOIN_MILLIS : STUCK_MILLIS) || sponsorLost;
+        if (rejoinPolicy == RejoinPolicy.AFTER_JOINING) {
+// The brokers that restart with this one look like a fault, but a detachment would now be final.
+return hasHeld(Condition.JOINING, joining, STUCK_MILLIS + REJOIN_MILLIS_PER_BROKER * seen.metadata.registered.size())
+|| (urgent && hasHeld(Condition.JOINING, joining, URGENT_JOIN_MILLIS) && isNeeded(seen)) || sponsorLost;
+}
+return hasHeld(Condition.JOINING, joining, urgent ? URGENT_JOIN_MILLIS : STUCK_MILLIS) || sponsorLost;
     }
 
-    /** Akka never converges while one member has quarantined another. */
+    private boolean isNeeded(Observation seen) {
+if (needed == null) { needed = !isRestartable(seen, Set.of(self.brokerId), absent); }
+return needed;
+}
+
+/** Akka never converges while one member has quarantined another. */
     private boolean isQuarantining(Observation seen) {
         return hasHeld(
                 Condition.QUARANTINE,
@@ -218,31 +268,46 @@ final class MembershipRules {
         return chosen;
     }
 
-    /** Detached brokers wait for different times, and the first one to restart resets the wait of the others. */
-    private boolean mayRestart(Observation seen) {
-        boolean allowed =
-                rejoinPolicy == RejoinPolicy.ALWAYS || (rejoinPolicy == RejoinPolicy.AFTER_JOINING && upGeneration > 0);
-        boolean settled = allowed
-                && isDetached()
-                && areAllAlive(seen)
-                && controllers(seen).size() == 1
-                && seen.live.stream().allMatch(broker -> broker.state.phase() == Phase.UP && broker.state.settled());
-        long turn = seen.live.stream()
-                .filter(broker -> !belongs(broker) && broker.id.brokerId <= self.brokerId)
-                .count();
-        if (!hasHeld(Condition.SETTLED, settled, turn * rejoinDelayMillis)) {
-            return false;
-        }
-        sinceMillis.remove(Condition.SETTLED);
-        return seen.metadata.isRedundant.getAsBoolean();
-    }
+    /**
+     * All detached brokers derive the same set, and its members give notice. Safety does not depend on that agreement: a
+     * notice lasts one peer timeout, so of any two brokers that stop, at least one has counted the other as gone.
+     */
+private boolean mayRestart(Observation seen, boolean hasMajority) {
+boolean wanted = isDetached() && (rejoinPolicy == RejoinPolicy.ALWAYS || (rejoinPolicy == RejoinPolicy.AFTER_JOINING && upGeneration > 0));
+boolean possible = wanted && hasMajority && controllers(seen).size() == 1;
+boolean noticeEnded = hasHeld(Condition.NOTICE, restart == Restart.IMMINENT, 2 * graceMillis);
+if (restart != Restart.IMMINENT) {
+restart = wanted ? Restart.WANTED : Restart.NONE;
+boolean settled = possible && seen.live.stream().allMatch(broker -> broker.state.phase() == Phase.UP && broker.state.settled());
+if (hasHeld(Condition.SETTLED, settled, rejoinDelayMillis)) {
+sinceMillis.remove(Condition.SETTLED);
+if (isRestartable(seen, announcing(seen, Set.of(Restart.WANTED, Restart.IMMINENT)), absent)) { restart = Restart.IMMINENT; }
+}
+} else if (noticeEnded && !stopping) {
+Set<Integer> gone = new HashSet<>(absent);
+gone.addAll(announcing(seen, Set.of(Restart.IMMINENT)));
+gone.remove(self.brokerId);
+stopping = possible && isRestartable(seen, Set.of(self.brokerId), gone);
+restart = stopping ? Restart.IMMINENT : Restart.WANTED;
+return stopping;
+}
+return false;
+}
+
+private boolean isRestartable(Observation seen, Set<Integer> candidates, Set<Integer> gone) {
+return seen.metadata.restartable.apply(candidates, gone).contains(self.brokerId);
+}
+
+private static Set<Integer> announcing(Observation seen, Set<Restart> intentions) {
+return seen.live.stream().filter(broker -> intentions.contains(broker.state.restart())).map(broker -> broker.id.brokerId).collect(Collectors.toSet());
+}
 
     // Proposals
 
     private Optional<MetadataCommand.MemberChange> proposeDowning(Observation seen, List<Incarnation> unreachable) {
         long waitMillis = downAfterMillis(seen);
         List<Long> bootIds = unreachable.stream()
-                .filter(member -> !decisions.isDowned(member.bootId))
+                .filter(member -> !downedBootIds.contains(member.bootId))
                 .filter(member -> nowMillis - unreachableSinceMillis.getOrDefault(member, nowMillis)
                         >= replacedAfterMillis(seen, member).orElse(waitMillis))
                 .map(Incarnation::bootId)
@@ -257,13 +322,11 @@ final class MembershipRules {
      * also learn of a new run first. The run that seems alive is then the old one, until the peer timeout.
      */
     private Optional<Long> replacedAfterMillis(Observation seen, Incarnation member) {
-        if (member.bootId == decisions.seedBootId() && find(seen, member).isPresent()) {
+        if (member.bootId == decisions.seedBootId() && find( member).isPresent()) {
             // A seed is detached until it has started its generation, and its next heartbeat may be late.
             return Optional.of(patienceMillis(seen, self));
         }
-        return seen.live.stream()
-                .filter(broker -> broker.id.brokerId == member.brokerId)
-                .findFirst()
+        return Optional.ofNullable(liveById.get(member.brokerId))
                 .map(broker -> broker.id.equals(member)
                                 || broker.state.generation() == MemberState.NONE
                                 || broker.state.phase() == Phase.NOT_JOINED
@@ -292,7 +355,7 @@ final class MembershipRules {
 
     /** Avoids the seed of the failed generation, and prefers a broker that has joined nothing yet. */
     private Optional<MetadataCommand.MemberChange> proposeGeneration(Observation seen, boolean hasMajority) {
-        boolean seedIsStarting = !decisions.isDowned(decisions.seedBootId())
+        boolean seedIsStarting = !downedBootIds.contains(decisions.seedBootId())
                 && seen.live.stream()
                         .anyMatch(broker -> broker.id.bootId == decisions.seedBootId()
                                 && broker.state.generation() != decisions.generation());
@@ -322,7 +385,7 @@ final class MembershipRules {
     }
 
     private boolean belongs(Incarnation id, long joined) {
-        return (joined == MemberState.NONE || joined == decisions.generation()) && !decisions.isDowned(id.bootId);
+        return (joined == MemberState.NONE || joined == decisions.generation()) && !downedBootIds.contains(id.bootId);
     }
 
     private long generationOf(LiveBroker broker) {
@@ -333,19 +396,11 @@ final class MembershipRules {
         return seen.live.stream().filter(broker -> belongs(broker) && broker.state.phase() == Phase.UP);
     }
 
-    private static Optional<LiveBroker> find(Observation seen, Incarnation id) {
-        return seen.live.stream().filter(broker -> broker.id.equals(id)).findFirst();
-    }
+    private Optional<LiveBroker> find(Incarnation id) { return Optional.ofNullable(liveById.get(id.brokerId)).filter(broker -> broker.id.equals(id)); }
 
-    private static boolean isAlive(Observation seen, int brokerId) {
-        return seen.live.stream().anyMatch(broker -> broker.id.brokerId == brokerId);
-    }
+private boolean areAllAlive(Observation seen) { return liveById.keySet().containsAll(seen.metadata.registered); }
 
-    private static boolean areAllAlive(Observation seen) {
-        return seen.metadata.registered.stream().allMatch(brokerId -> isAlive(seen, brokerId));
-    }
-
-    /** Records whether a condition holds, and returns whether it has held without interruption for this long. */
+/** Records whether a condition holds, and returns whether it has held without interruption for this long. */
     private boolean hasHeld(Condition condition, boolean holds, long millis) {
         if (!holds) {
             sinceMillis.remove(condition);

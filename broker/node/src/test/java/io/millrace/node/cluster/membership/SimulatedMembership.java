@@ -1,5 +1,19 @@
 package io.millrace.node.cluster.membership;
 
+import java.util.function.BooleanSupplier;
+import java.util.function.BinaryOperator;
+import java.util.NavigableMap;
+import java.util.UUID;
+import java.util.OptionalInt;
+import java.util.Optional;
+import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.controller.metadata.DynamicSettings;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.BrokerRegistration;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.node.cluster.membership.MemberState.Phase;
@@ -61,14 +75,18 @@ final class SimulatedMembership {
 
         long runningMillis;
 
+/** When the process is back after it has restarted itself. */
+long startMillis;
+
         Node(Incarnation id, RejoinPolicy policy) {
             this.id = id;
             this.rules = new MembershipRules(id, 1_000, 30_000, policy);
         }
 
         List<Incarnation> members(Status... statuses) {
-            return gossip.entrySet().stream()
-                    .filter(entry -> List.of(statuses).contains(entry.getValue().status))
+List<Status> wanted = List.of(statuses);
+return gossip.entrySet().stream()
+                    .filter(entry -> wanted.contains(entry.getValue().status))
                     .map(Map.Entry::getKey)
                     .toList();
         }
@@ -109,19 +127,50 @@ final class SimulatedMembership {
     /** Plants a bug. */
     UnaryOperator<MembershipRules.Plan> mutation = plan -> plan;
 
-    private final Random random;
+    /** Replace it to plant a bug. */
+BinaryOperator<Set<Integer>> planner;
+
+/** The longest time that a broker is gone when it restarts itself. The shortest is half of that. */
+int restartMillisMax;
+
+/** The brokers that announce no intention to restart, like release 2.0.0. */
+final Set<Integer> legacy = new TreeSet<>();
+
+private final Set<Integer> voters;
+private final List<List<Integer>> groups = new ArrayList<>();
+private Set<Integer> lastSilent = Set.of();
+private long lastFaultMillis;
+private final Random random;
     private final Map<Integer, Node> nodes = new TreeMap<>();
     private final List<MetadataCommand.MemberChange> proposals = new ArrayList<>();
     private long nowMillis;
     private long lastBootId;
 
-    SimulatedMembership(int size, Random random) {
-        this.random = random;
-        IntStream.rangeClosed(1, size).forEach(this::restart);
-    }
+    /** Creates a cluster without partitions, in which all brokers are metadata voters. */
+SimulatedMembership(int size, Random random) { this(size, size, List.of(), random); }
+
+/** Creates a cluster in which a broker's rack is its id modulo 3, and the lowest ids are the metadata voters. */
+SimulatedMembership(int size, int voterCount, List<List<Integer>> partitions, Random random) {
+this.random = random;
+this.voters = IntStream.rangeClosed(1, voterCount).boxed().collect(Collectors.toSet());
+ClusterMetadata metadata = metadata(size, MetadataQuorum.of(voters), partitions, Map.of());
+this.planner = (candidates, absent) -> RestartPlanner.restartable(metadata, candidates, absent);
+groups.add(List.copyOf(voters));
+groups.addAll(partitions);
+IntStream.rangeClosed(1, size).forEach(this::restart);
+}
+
+static ClusterMetadata metadata(int size, MetadataQuorum quorum, List<List<Integer>> partitions, Map<String, String> settings) {
+NavigableMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
+Endpoint endpoint = new Endpoint("host", 1);
+IntStream.rangeClosed(1, size).forEach(id -> brokers.put(id, new BrokerRegistration(id, "directory", endpoint, endpoint, Optional.of("rack" + id % 3))));
+var topic = new TopicMetadata("topic", 1, new UUID(1, 1), 3, partitions, new TreeMap<>(settings));
+return new ClusterMetadata(Optional.empty(), 0, OptionalInt.empty(), brokers, new TreeSet<>(), new TreeMap<>(Map.of("topic", topic)), DynamicSettings.NONE, false, quorum, SecurityMetadata.EMPTY, FeatureRange.INITIAL_LEVEL, MemberDecisions.NONE, 1);
+}
 
     void restart(int brokerId) {
-        start(brokerId, RejoinPolicy.ALWAYS);
+        lastFaultMillis = nowMillis;
+start(brokerId, RejoinPolicy.ALWAYS);
     }
 
     private void start(int brokerId, RejoinPolicy policy) {
@@ -145,7 +194,7 @@ final class SimulatedMembership {
     Set<Integer> majority() {
         return nodes.keySet().stream()
                 .map(this::component)
-                .filter(part -> part.size() > nodes.size() / 2)
+                .filter(part -> voters.stream().filter(part::contains).count() > voters.size() / 2)
                 .findFirst()
                 .orElse(Set.of());
     }
@@ -154,23 +203,35 @@ final class SimulatedMembership {
         return nodes.keySet().stream().allMatch(other -> isLinked(brokerId, other));
     }
 
-    boolean isOneAkkaCluster() {
-        return nodes.values().stream()
+    /** Returns whether the brokers that are not silent form one Akka cluster. */
+boolean isOneAkkaCluster() { return nodes.values().stream().filter(node -> !silent.contains(node.id.brokerId()))
                 .allMatch(node -> node.state.generation() == decisions.generation()
-                        && node.members(Status.UP).size() == nodes.size());
+                        && node.members(Status.UP).size() == nodes.size() - silent.size());
     }
 
-    void run(long millis) {
-        Map<Integer, Set<Integer>> components =
-                nodes.keySet().stream().collect(Collectors.toMap(id -> id, this::component));
-        Set<Integer> majority = majority();
+    /** Runs until a condition holds or the limit is reached, and returns the seconds that this took. */
+int runUntil(BooleanSupplier condition, int secondsMax) {
+int seconds = 0;
+for (; seconds < secondsMax && !condition.getAsBoolean(); seconds++) { run(1_000); }
+return seconds;
+}
+
+void run(long millis) {
+if (!silent.equals(lastSilent)) { lastSilent = Set.copyOf(silent); lastFaultMillis = nowMillis; }
+Map<Integer, Set<Integer>> components = new TreeMap<>();
+for (int id : nodes.keySet()) {
+if (!components.containsKey(id)) {
+Set<Integer> part = component(id);
+part.forEach(member -> components.put(member, part));
+}}
+Set<Integer> majority = majority();
         for (long end = nowMillis + millis; nowMillis < end; nowMillis += STEP_MILLIS) {
             if (!majority.isEmpty() && random.nextBoolean()) {
                 proposals.forEach(change -> decisions = decisions.apply(change));
                 proposals.clear();
             }
             for (Node node : List.copyOf(nodes.values())) {
-                if (!silent.contains(node.id.brokerId())) {
+                if (!silent.contains(node.id.brokerId()) && nowMillis >= node.startMillis) {
                     observe(node, components.getOrDefault(node.id.brokerId(), Set.of()));
                     step(node, majority.contains(node.id.brokerId()));
                     gossip(node);
@@ -184,7 +245,7 @@ final class SimulatedMembership {
             if (random.nextBoolean()) {
                 node.live.compute(
                         id,
-                        (key, old) -> component.contains(id)
+                        (key, old) -> component.contains(id) && nowMillis >= other.startMillis
                                 ? new LiveBroker(other.id, other.state, isLinked(node.id.brokerId(), id))
                                 : null);
             }
@@ -205,7 +266,7 @@ final class SimulatedMembership {
                 .filter(member -> !member.equals(node.id))
                 .toList();
         var metadata = new MembershipRules.Metadata(
-                known, nodes.keySet(), registered ? nodes.keySet() : Set.of(), () -> redundant);
+                known, voters, registered ? nodes.keySet() : Set.of(), redundant ? planner : (candidates, absent) -> Set.of());
         MembershipRules.Plan plan = mutation.apply(node.rules.step(
                 node.runningMillis,
                 new MembershipRules.Observation(metadata, List.copyOf(node.live.values()), others, node.quarantined)));
@@ -217,8 +278,17 @@ final class SimulatedMembership {
         if (plan.restart()) {
             restarts.add(node.id.brokerId());
             start(node.id.brokerId(), RejoinPolicy.AFTER_JOINING);
-        }
-    }
+node(node.id.brokerId()).startMillis = nowMillis + restartMillisMax - random.nextInt(restartMillisMax / 2 + 1);
+checkMajoritiesWithout(node.id.brokerId());
+} }
+
+/** The safety invariant. It cannot hold for a fault that is too recent to have been detected. */
+private void checkMajoritiesWithout(int stopped) {
+for (List<Integer> group : groups) {
+if (group.contains(stopped) && nowMillis - lastFaultMillis > 2_000
+&& group.stream().filter(id -> !silent.contains(id) && state(id).phase() == Phase.UP).count() <= group.size() / 2) {
+throw new AssertionError("The restart of broker " + stopped + " costs the majority of " + group);
+}}}
 
     private MemberState stateOf(Node node) {
         boolean up = node.members(Status.UP).contains(node.id);
@@ -230,8 +300,7 @@ final class SimulatedMembership {
                 up && node.rules.generation() > 0 && node.isOldest(),
                 requestIsWaiting,
                 node.live.values().stream().allMatch(LiveBroker::direct),
-                false,
-                true);
+                false, true, legacy.contains(node.id.brokerId()) ? MemberState.Restart.UNKNOWN : node.rules.restart());
     }
 
     private void join(Node node, Node sponsor) {
@@ -289,17 +358,17 @@ final class SimulatedMembership {
     private boolean isLinked(int one, int other) {
         return !silent.contains(one)
                 && !silent.contains(other)
-                && (one == other || !cutLinks.contains(Set.of(one, other)));
+                && (one == other || cutLinks.isEmpty() || !cutLinks.contains(Set.of(one, other)));
     }
 
     private Set<Integer> component(int brokerId) {
         Set<Integer> found = new TreeSet<>(Set.of(brokerId));
-        for (int round = 0; round < nodes.size(); round++) {
-            found.addAll(nodes.keySet().stream()
-                    .filter(id -> found.stream().anyMatch(known -> isLinked(known, id)))
-                    .toList());
-        }
-        return found;
+        List<Integer> open = new ArrayList<>(found);
+while (!open.isEmpty()) {
+int known = open.remove(open.size() - 1);
+for (int id : nodes.keySet()) { if (isLinked(known, id) && found.add(id)) { open.add(id); } }
+}
+return found;
     }
 
     private Node node(int brokerId) {
