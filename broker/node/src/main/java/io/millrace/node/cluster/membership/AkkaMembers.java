@@ -1,5 +1,9 @@
 package io.millrace.node.cluster.membership;
 
+import akka.cluster.InternalClusterAction;
+import akka.cluster.ClusterEvent;
+import akka.actor.typed.javadsl.Adapter;
+import akka.actor.typed.ActorRef;
 import akka.actor.AddressFromURIString;
 import akka.actor.typed.ActorSystem;
 import akka.cluster.Cluster;
@@ -40,6 +44,7 @@ public final class AkkaMembers {
     private final Set<UniqueAddress> downedBy;
 
     private boolean hasJoined;
+private long ticks;
 
     AkkaMembers(ActorSystem<?> system) {
         this.cluster = Cluster.get(system);
@@ -97,7 +102,27 @@ public final class AkkaMembers {
                 .collect(Collectors.toSet());
     }
 
-    void join(String address) {
+    void subscribe(ActorRef<ClusterEvent.ClusterDomainEvent> subscriber) {
+cluster.subscribe(Adapter.toClassic(subscriber), ClusterEvent.initialStateAsEvents(), ClusterEvent.MemberEvent.class, ClusterEvent.ReachabilityEvent.class);
+}
+
+/** Returns whether all other members are Up and reachable. */
+boolean isIdle() {
+return cluster.state().unreachable().isEmpty() && others.values().stream().allMatch(member -> member.status().equals(MemberStatus.up()));
+}
+
+/**
+     * Runs Akka's periodic tasks. A join or a failover takes several rounds of them, but Akka's own intervals are fixed, and
+     * are set for an idle cluster. Every second call gossips only if most members have not seen the latest change.
+     */
+void tick() {
+Object gossip = ticks++ % 2 == 0 ? InternalClusterAction.GossipTick$.MODULE$ : InternalClusterAction.GossipSpeedupTick$.MODULE$;
+for (Object task : List.of(InternalClusterAction.ReapUnreachableTick$.MODULE$, InternalClusterAction.LeaderActionsTick$.MODULE$, gossip)) {
+cluster.clusterCore().tell(task, akka.actor.ActorRef.noSender());
+}
+}
+
+void join(String address) {
         cluster.join(AddressFromURIString.parse(address));
     }
 

@@ -1,5 +1,7 @@
 package io.millrace.node.cluster.membership;
 
+import akka.actor.typed.javadsl.TimerScheduler;
+import akka.cluster.ClusterEvent;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -56,7 +58,12 @@ public final class MembershipManager {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipManager.class);
     private static final String CONTROLLER = "controller";
     private static final Duration STEP_INTERVAL = Duration.ofMillis(100);
-    private static final long SYNC_CHECK_MILLIS = 1_000;
+    private static final Duration IDLE_STEP_INTERVAL = Duration.ofSeconds(2);
+
+/** How long the steps stay frequent after a change, so that this broker passes it on to the other members. */
+private static final long LINGER_MILLIS = 3_000;
+
+private static final long SYNC_CHECK_MILLIS = 1_000;
 
     /** What the manager reports to the broker. */
     public enum Event {
@@ -84,8 +91,9 @@ public final class MembershipManager {
             ControllerProxy proxy,
             Behavior<ControllerCommand> controller) {}
 
-    private enum Step {
-        INSTANCE
+    private enum Step { TICK,
+INPUT_CHANGED,
+AKKA_CHANGED
     }
 
     private final ActorContext<Step> context;
@@ -106,6 +114,8 @@ public final class MembershipManager {
     private long nextJoinMillis;
     private long nextSyncCheckMillis;
     private boolean inSync;
+private long busyUntilMillis;
+private boolean busy = true;
 
     /** Creates the behavior. Spawn it under the same path on every broker, once the metadata has caught up. */
     public static Behavior<?> create(
@@ -113,12 +123,13 @@ public final class MembershipManager {
         return Behaviors.<Step>setup(context -> Behaviors.withTimers(timers -> {
             MembershipManager manager = new MembershipManager(context, settings, policy, services, listener);
             ActorRef<Step> self = context.getSelf();
-            timers.startTimerWithFixedDelay(Step.INSTANCE, STEP_INTERVAL);
-            context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INSTANCE);
-            services.peers.subscribe(routes -> self.tell(Step.INSTANCE));
-            services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INSTANCE));
+            timers.startTimerWithFixedDelay(Step.TICK, STEP_INTERVAL);
+manager.akka.subscribe(context.messageAdapter(ClusterEvent.ClusterDomainEvent.class, event -> Step.AKKA_CHANGED));
+            context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INPUT_CHANGED);
+            services.peers.subscribe(routes -> self.tell(Step.INPUT_CHANGED));
+            services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INPUT_CHANGED));
             return Behaviors.supervise(Behaviors.<Step>receiveMessage(step -> {
-                        manager.step();
+                        manager.step(step, timers);
                         return Behaviors.same();
                     }))
                     .onFailure(SupervisorStrategy.resume());
@@ -146,7 +157,7 @@ public final class MembershipManager {
                 .ifPresent(controller -> controller.tell(command)));
     }
 
-    private void step() {
+    private void step(Step cause, TimerScheduler<Step> timers) {
         long nowMillis = clock.millis();
         Map<Integer, PeerRoute> routes = services.peers.routes();
         Phase akkaPhase = akka.phase();
@@ -172,8 +183,17 @@ public final class MembershipManager {
             akka.join(plan.join().get().state().address());
         }
         if (plan.restart()) {
-            listener.accept(Event.REJOIN);
-        }
+            listener.accept(Event.REJOIN); }
+if (cause == Step.AKKA_CHANGED || !rules.isIdle(seen) || !akka.isIdle()) { busyUntilMillis = nowMillis + LINGER_MILLIS; }
+pace(cause, nowMillis < busyUntilMillis, timers);
+}
+
+private void pace(Step cause, boolean isBusy, TimerScheduler<Step> timers) {
+if (isBusy && (cause == Step.TICK || !busy)) { akka.tick(); }
+if (isBusy != busy) {
+busy = isBusy;
+timers.startTimerWithFixedDelay(Step.TICK, busy ? STEP_INTERVAL : IDLE_STEP_INTERVAL);
+}
     }
 
     private MembershipRules.Observation observe(Map<Integer, PeerRoute> routes, MemberState own) {
@@ -225,7 +245,7 @@ private void updateSingleton(Phase akkaPhase) {
         } else if (singleton.isEmpty() && akkaPhase == Phase.UP) {
             ActorRef<Step> manager = context.getSelf();
             Behavior<ControllerCommand> controller = Behaviors.setup(started -> {
-                manager.tell(Step.INSTANCE); // releases the requests that wait in the proxy
+                manager.tell(Step.INPUT_CHANGED); // releases the requests that wait in the proxy
                 return services.controller;
             });
             singleton = Optional.of(new ControllerSingleton(context, rules.generation(), controller));

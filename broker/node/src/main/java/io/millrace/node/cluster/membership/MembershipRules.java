@@ -154,7 +154,13 @@ Restart restart() { return restart; }
         return upMembers(seen).filter(broker -> broker.state.hostsController()).toList();
     }
 
-    /** Decides what to do. Call it several times per second, once the metadata has caught up. */
+    /** Returns whether the last step found nothing to wait for, so that only a new observation can cause an action. */
+boolean isIdle(Observation seen) {
+return unreachableSinceMillis.isEmpty() && seen.quarantined.isEmpty() && seen.members.size() == seen.live.size() - 1
+&& upMembers(seen).count() == seen.live.size() && controllers(seen).size() == 1;
+}
+
+/** Decides what to do. Call it several times per second unless it is idle, once the metadata has caught up. */
     Plan step(long stepMillis, Observation seen) {
         nowMillis = stepMillis;
         if (!decisions.equals(seen.metadata.decisions)) {
