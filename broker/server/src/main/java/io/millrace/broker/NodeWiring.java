@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.node.cluster.membership.RestartPlanner;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -23,6 +22,7 @@ import io.millrace.node.cluster.controller.MetadataReader;
 import io.millrace.node.cluster.controller.ProducerIdManager;
 import io.millrace.node.cluster.membership.ControllerProxy;
 import io.millrace.node.cluster.membership.MembershipManager;
+import io.millrace.node.cluster.membership.RestartPlanner;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.replicas.BrokerTiering;
@@ -224,7 +224,9 @@ final class NodeWiring {
                     resources.listeners.peers(),
                     metadata,
                     liveness,
-                    () -> !ledPartitions.hasLaggingMembers(replica -> RestartPlanner.membersDown(metadata.current(), replica, liveness::isAlive)) && !hasUnusableReplica.getAsBoolean(),
+                    () -> !ledPartitions.hasLaggingMembers(replica ->
+                                    RestartPlanner.membersDown(metadata.current(), replica, liveness::isAlive))
+                            && !hasUnusableReplica.getAsBoolean(),
                     settings.remoteStorage().url().isPresent(),
                     replicas.metadataReplica()::tell,
                     replicas.whenShardRunning(),

@@ -1,8 +1,8 @@
 package io.millrace.raft.transport;
 
-import java.util.List;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.util.List;
 
 /**
  * The first frame on a peer connection. The receiver accepts with a {@link Heartbeat}, or closes the connection.
@@ -40,14 +40,17 @@ record Handshake(String clusterId, PeerId from, int to, Kind kind) {
             throw new IllegalArgumentException("Peer is not a Millrace broker, or uses another protocol version");
         }
         try {
-            return new Handshake(LengthPrefixed.getString(frame), PeerId.read(frame), frame.getInt(), readKind(frame)); } catch (BufferUnderflowException e) {
+            return new Handshake(LengthPrefixed.getString(frame), PeerId.read(frame), frame.getInt(), readKind(frame));
+        } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated handshake", e);
         }
     }
 
     private static Kind readKind(ByteBuffer frame) {
-int ordinal = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
-if (ordinal >= Kind.values().length) { throw new IllegalArgumentException("Unknown kind of connection: " + ordinal); }
-return Kind.values()[ordinal];
-}
+        int ordinal = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
+        if (ordinal >= Kind.values().length) {
+            throw new IllegalArgumentException("Unknown kind of connection: " + ordinal);
+        }
+        return Kind.values()[ordinal];
+    }
 }

@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import org.jspecify.annotations.Nullable;
 import io.millrace.raft.model.Payload;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -8,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The response to any bytes on a peer connection. Nothing else travels in that direction of the connection, so a
@@ -19,14 +19,15 @@ import java.util.TreeSet;
  * @param vitals at the end of the frame, which release 2.0.0 ignores
  * @param dataConnectionsMax the number of data connections that the sender accepts from one broker; 0 for release 2.0.0
  */
-record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals, int dataConnectionsMax) {
+record Heartbeat(
+        long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals, int dataConnectionsMax) {
     static final int BYTES_MAX = 1 << 20;
 
-/** Replaces the size of {@code direct} if the set is that of the previous heartbeat on the connection. */
-private static final int UNCHANGED = -1;
+    /** Replaces the size of {@code direct} if the set is that of the previous heartbeat on the connection. */
+    private static final int UNCHANGED = -1;
 
-/** The response on a data connection, which only shows that this connection works. */
-static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0);
+    /** The response on a data connection, which only shows that this connection works. */
+    static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0);
 
     /**
      * An offer to relay frames to a broker.
@@ -48,10 +49,10 @@ static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of
      *
      * @param previous the last one sent on this connection; null if there is none, or if the peer runs release 2.0.0
      */
-@SuppressWarnings("ReferenceEquality") // An unchanged set is the same instance, which takes constant time to check.
-ByteBuffer toFrame(@Nullable Heartbeat previous) {
-boolean unchanged = previous != null && previous.direct == direct;
-Set<Integer> listed = unchanged ? Set.of() : direct;
+    @SuppressWarnings("ReferenceEquality") // An unchanged set is the same instance, which takes constant time to check.
+    ByteBuffer toFrame(@Nullable Heartbeat previous) {
+        boolean unchanged = previous != null && previous.direct == direct;
+        Set<Integer> listed = unchanged ? Set.of() : direct;
         int offerBytes = offers.stream()
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
@@ -59,7 +60,7 @@ Set<Integer> listed = unchanged ? Set.of() : direct;
                 25 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
         frame.putInt(unchanged ? UNCHANGED : listed.size());
-listed.forEach(frame::putInt);
+        listed.forEach(frame::putInt);
         frame.putInt(offers.size());
         for (Offer offer : offers) {
             offer.peer.write(frame);
@@ -67,7 +68,7 @@ listed.forEach(frame::putInt);
             frame.putInt(offer.relays).putLong(offer.epoch).putInt(offer.silenceMillis);
         }
         vitals.write(frame);
-frame.put((byte) dataConnectionsMax);
+        frame.put((byte) dataConnectionsMax);
         return frame.putInt(0, frame.position() - Integer.BYTES).flip();
     }
 
@@ -82,15 +83,15 @@ frame.put((byte) dataConnectionsMax);
             long bootId = frame.getLong();
             Payload state = readState(frame);
             Set<Integer> direct = readDirect(frame, previous);
-List<Offer> offers = new ArrayList<>();
+            List<Offer> offers = new ArrayList<>();
             for (int left = checkCount(frame.getInt()); left > 0; left--) {
                 offers.add(new Offer(
                         PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
             }
             Vitals vitals = frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN;
-int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
-return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax);
-} catch (BufferUnderflowException e) {
+            int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
+            return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax);
+        } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated heartbeat", e);
         }
     }
@@ -104,14 +105,18 @@ return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax);
     }
 
     private static Set<Integer> readDirect(ByteBuffer frame, @Nullable Heartbeat previous) {
-int count = frame.getInt();
-if (count == UNCHANGED && previous != null) { return previous.direct; }
-Set<Integer> direct = new TreeSet<>();
-for (int left = checkCount(count); left > 0; left--) { direct.add(frame.getInt()); }
-return direct;
-}
+        int count = frame.getInt();
+        if (count == UNCHANGED && previous != null) {
+            return previous.direct;
+        }
+        Set<Integer> direct = new TreeSet<>();
+        for (int left = checkCount(count); left > 0; left--) {
+            direct.add(frame.getInt());
+        }
+        return direct;
+    }
 
-private static int checkCount(int count) {
+    private static int checkCount(int count) {
         if (count < 0 || count > PeerLiveness.PEERS_MAX) {
             throw new IllegalArgumentException("A heartbeat lists " + count + " brokers");
         }

@@ -1,7 +1,7 @@
 package io.millrace.raft.transport;
 
-import io.millrace.common.net.EventLoops;
 import io.millrace.common.dispatch.TaskBatch;
+import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.FrameRejectedException;
 import io.millrace.raft.routing.GroupKey;
 import io.netty.buffer.Unpooled;
@@ -44,9 +44,9 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     private final PeerRejections rejections;
     private final Listener listener;
     private volatile @Nullable PeerId peer;
-private Handshake.Kind kind = Handshake.Kind.LEGACY;
+    private Handshake.Kind kind = Handshake.Kind.LEGACY;
     private @Nullable Heartbeat lastSent;
-private long lastResponseNanos;
+    private long lastResponseNanos;
     private volatile boolean closedLocally;
 
     /** @param tick the shortest interval between responses to incoming bytes */
@@ -103,7 +103,7 @@ private long lastResponseNanos;
     private void onHandshake(Handshake handshake) {
         if (listener.onHandshake(this, handshake)) {
             peer = handshake.from();
-kind = handshake.kind();
+            kind = handshake.kind();
             respond(handshake.from());
         } else {
             rejections.onUnknownPeer(remote, handshake);
@@ -127,29 +127,32 @@ kind = handshake.kind();
     private void respond(PeerId sender) {
         lastResponseNanos = System.nanoTime();
         Heartbeat response;
-synchronized (this) { // Another event loop may close this connection, which must not count as alive afterwards.
-if (closedLocally) { return; }
-response = kind == Handshake.Kind.DATA ? Heartbeat.EMPTY : monitor.onInbound(sender);
-}
-write(response);
+        synchronized (this) { // Another event loop may close this connection, which must not count as alive afterwards.
+            if (closedLocally) {
+                return;
+            }
+            response = kind == Handshake.Kind.DATA ? Heartbeat.EMPTY : monitor.onInbound(sender);
+        }
+        write(response);
     }
 
     /**
      * Sends an extra heartbeat after a change. A heartbeat confirms the connection, so a silent one gets none. Thread-safe.
      */
-void pushHeartbeat() {
-EventLoops.submit(channel.eventLoop(), () -> {
-PeerId sender = peer;
-if (sender != null && channel.isOpen() && System.nanoTime() - lastResponseNanos < 3 * heartbeatNanos) {
-write(monitor.heartbeatFor(sender.brokerId()));
-}});
-}
+    void pushHeartbeat() {
+        EventLoops.submit(channel.eventLoop(), () -> {
+            PeerId sender = peer;
+            if (sender != null && channel.isOpen() && System.nanoTime() - lastResponseNanos < 3 * heartbeatNanos) {
+                write(monitor.heartbeatFor(sender.brokerId()));
+            }
+        });
+    }
 
     private void write(Heartbeat heartbeat) {
         if (channel.isWritable()) {
             ByteBuffer frame = heartbeat.toFrame(kind == Handshake.Kind.LEGACY ? null : lastSent);
-lastSent = heartbeat;
-var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(frame), channel.voidPromise());
+            lastSent = heartbeat;
+            var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(frame), channel.voidPromise());
         } else {
             reject("The peer does not read its heartbeats");
         }
@@ -181,7 +184,9 @@ var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(frame), channel.voidPr
 
     /** Thread-safe. */
     void close() {
-        synchronized (this) { closedLocally = true; }
+        synchronized (this) {
+            closedLocally = true;
+        }
         if (channel.isOpen()) {
             var unused = channel.close();
         }

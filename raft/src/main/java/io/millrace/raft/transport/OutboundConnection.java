@@ -38,7 +38,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
 
     private final Channel channel;
     private final Handshake handshake;
-private final OutboundLink link;
+    private final OutboundLink link;
 
     private final @Nullable PeerTlsHandler tls;
     private final PeerRejections rejections;
@@ -52,29 +52,43 @@ private final OutboundLink link;
 
     private volatile long heardMillis;
 
-// Confined to the event loop
-private boolean handshakeSent;
+    // Confined to the event loop
+    private boolean handshakeSent;
 
     /** @param channel a channel whose pipeline already has its {@link PeerTlsHandler}, if it uses TLS */
-    OutboundConnection(Channel channel, Handshake handshake, OutboundLink link, SendBudget budget, PeerRejections rejections, PeerMonitor monitor) {
+    OutboundConnection(
+            Channel channel,
+            Handshake handshake,
+            OutboundLink link,
+            SendBudget budget,
+            PeerRejections rejections,
+            PeerMonitor monitor) {
         this.channel = channel;
         this.handshake = handshake;
-this.link = link;
-this.queue = new SendQueue(budget);
+        this.link = link;
+        this.queue = new SendQueue(budget);
         this.tls = channel.pipeline().get(PeerTlsHandler.class);
         this.rejections = rejections;
         this.monitor = monitor;
         this.heardMillis = monitor.nowMillis();
-        channel.closeFuture().addListener(closed -> { queue.close(); link.close(); });
-}
+        channel.closeFuture().addListener(closed -> {
+            queue.close();
+            link.close();
+        });
+    }
 
-/** Returns whether a group's lane is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe. */
-boolean admits(GroupKey group, long laneBytesMax, boolean isBulk) {
-return queue.bytes(group) <= laneBytesMax && queue.admits(group, isBulk);
-}
+    /** Returns whether a group's lane is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe. */
+    boolean admits(GroupKey group, long laneBytesMax, boolean isBulk) {
+        return queue.bytes(group) <= laneBytesMax && queue.admits(group, isBulk);
+    }
 
-/** Thread-safe. */
-void onTick(boolean pings) { queue.onTick(); if (pings) { ping(); } }
+    /** Thread-safe. */
+    void onTick(boolean pings) {
+        queue.onTick();
+        if (pings) {
+            ping();
+        }
+    }
 
     /** Queues a frame in this group's lane. The heap buffers are read later. Thread-safe. */
     void send(GroupKey group, List<ByteBuffer> frame) {
@@ -141,7 +155,7 @@ void onTick(boolean pings) { queue.onTick(); if (pings) { ping(); } }
             if (handshakeSent && channel.isOpen()) {
                 Heartbeat received = Heartbeat.parse(((ByteBuf) message).nioBuffer(), heartbeat);
                 heardMillis = monitor.nowMillis();
-heartbeat = received;
+                heartbeat = received;
                 link.onHeartbeat(handshake.kind(), received);
             }
         } finally {
@@ -176,11 +190,13 @@ heartbeat = received;
         return heardMillis;
     }
 
-    boolean isAccepted() { return heartbeat != null; }
+    boolean isAccepted() {
+        return heartbeat != null;
+    }
 
-/** Thread-safe. */
+    /** Thread-safe. */
     void close() {
-if (channel.isOpen()) {
+        if (channel.isOpen()) {
             var unused = channel.close();
         }
     }

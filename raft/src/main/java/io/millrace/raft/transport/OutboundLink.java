@@ -35,7 +35,10 @@ final class OutboundLink {
     private boolean closed;
 
     /** @param connector starts to connect, and throws {@link ChannelException} if it cannot open a socket */
-    OutboundLink(int brokerId, int dataConnectionsWanted, PeerMonitor monitor,
+    OutboundLink(
+            int brokerId,
+            int dataConnectionsWanted,
+            PeerMonitor monitor,
             BiFunction<OutboundLink, Handshake.Kind, OutboundConnection> connector) {
         this.brokerId = brokerId;
         this.dataConnectionsWanted = dataConnectionsWanted;
@@ -58,7 +61,9 @@ final class OutboundLink {
         } else if (established) {
             return;
         }
-        if (!closed && heartbeat != null && (established || connections.stream().allMatch(OutboundConnection::isAccepted))) {
+        if (!closed
+                && heartbeat != null
+                && (established || connections.stream().allMatch(OutboundConnection::isAccepted))) {
             established = true;
             monitor.onHeartbeat(brokerId, heartbeat);
         }
@@ -75,8 +80,10 @@ final class OutboundLink {
     }
 
     void onTick(boolean pingsMain, boolean pingsData) {
-for (int i = 0; i < connections.size(); i++) { connections.get(i).onTick(i == 0 ? pingsMain : pingsData); }
-}
+        for (int i = 0; i < connections.size(); i++) {
+            connections.get(i).onTick(i == 0 ? pingsMain : pingsData);
+        }
+    }
 
     /** Returns when the connection that has been silent longest was last heard, on the monitor's clock. */
     long heardMillis() {

@@ -1,7 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.stream.Stream;
-import java.util.concurrent.atomic.AtomicInteger;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
@@ -34,9 +32,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -54,7 +54,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     static final int TICKS_PER_TIMEOUT = 20;
     private static final int TICKS_PER_PING = 2;
-private static final int TICKS_PER_DATA_PING = 4;
+    private static final int TICKS_PER_DATA_PING = 4;
 
     /** How long a silent connection stays open after the timeout. A new one avoids TCP's long retransmission delays. */
     private static final long RECONNECT_AFTER_MILLIS = 3_000;
@@ -95,7 +95,13 @@ private static final int TICKS_PER_DATA_PING = 4;
      * @param threads the number of event loops
      */
     public record Limits(
-            int frameBytesMax, long queueBytesMax, long sendBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax, int threads) {
+            int frameBytesMax,
+            long queueBytesMax,
+            long sendBytesMax,
+            long receiveBytesMax,
+            Duration receiveTimeout,
+            int handshakesMax,
+            int threads) {
         int handshakesPerAddressMax() {
             return Math.max(1, handshakesMax / 2);
         }
@@ -126,14 +132,13 @@ private static final int TICKS_PER_DATA_PING = 4;
     private final EventLoopGroup loops;
     private final List<EventLoop> outboundLoops;
 
-/** Counted separately, so that the busy connections are spread evenly over the loops. */
-private final AtomicInteger dataConnectionsOpened = new AtomicInteger();
+    /** Counted separately, so that the busy connections are spread evenly over the loops. */
+    private final AtomicInteger dataConnectionsOpened = new AtomicInteger();
 
-private final AtomicInteger mainConnectionsOpened = new AtomicInteger();
+    private final AtomicInteger mainConnectionsOpened = new AtomicInteger();
 
-/** The one of the loops that also accepts connections, runs the tick and publishes the routes. */
-private final EventLoop controlLoop;
-
+    /** The one of the loops that also accepts connections, runs the tick and publishes the routes. */
+    private final EventLoop controlLoop;
 
     private final ExecutorService inboundHandshakes;
     /** Separate from the inbound ones, so that a flood of connections does not delay this broker's own. */
@@ -144,7 +149,7 @@ private final EventLoop controlLoop;
     private final LongAdder framesDropped = new LongAdder();
     private final PeerRejections rejections = new PeerRejections();
     private final SendBudget sendBudget;
-private final ReceiveMemoryPool receiveMemory;
+    private final ReceiveMemoryPool receiveMemory;
     private final ReceiverRegistry receivers;
     private final PeerListener listener;
     private final PeerMonitor monitor;
@@ -169,13 +174,14 @@ private final ReceiveMemoryPool receiveMemory;
         this.settings = settings;
 
         this.loops = EventLoops.create("replication", settings.limits().threads());
-this.outboundLoops = Stream.generate(loops::next).limit(settings.limits().threads()).toList();
-this.controlLoop = outboundLoops.get(0);
-this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
+        this.outboundLoops =
+                Stream.generate(loops::next).limit(settings.limits().threads()).toList();
+        this.controlLoop = outboundLoops.get(0);
+        this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
                 "replication-tls-in", settings.limits().handshakesMax());
         this.outboundHandshakes = PeerTlsHandler.newHandshakeExecutor("replication-tls-out", OUTBOUND_HANDSHAKES_MAX);
         this.sendBudget = new SendBudget(settings.limits().sendBytesMax());
-this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
+        this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
         this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
         this.monitor = new PeerMonitor(settings, controlLoop, receivers);
         this.listener =
@@ -202,9 +208,11 @@ this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
         return port;
     }
 
-    int threads() { return outboundLoops.size(); }
+    int threads() {
+        return outboundLoops.size();
+    }
 
-public PeerId self() {
+    public PeerId self() {
         return settings.self();
     }
 
@@ -318,8 +326,9 @@ public PeerId self() {
         }
         // Relayed frames must not displace this broker's own, so they get only half of a lane.
         long bytesMax = settings.limits().queueBytesMax() / (header.relays() > 0 ? 2 : 1);
-        boolean isBulk = header.group().id() > 0 || (header.relays() > 0 && !header.group().isMetadata());
-if (!connection.admits(header.group(), bytesMax, isBulk)) {
+        boolean isBulk = header.group().id() > 0
+                || (header.relays() > 0 && !header.group().isMetadata());
+        if (!connection.admits(header.group(), bytesMax, isBulk)) {
             framesDropped.increment();
             return false;
         }
@@ -329,22 +338,24 @@ if (!connection.admits(header.group(), bytesMax, isBulk)) {
     }
 
     /** Returns whether a large message should wait, because of its lane on the route to a broker or because of the budget. */
-boolean isCongested(int brokerId, GroupKey group, long laneBytesMax) {
-OutboundConnection connection = connectionOf(routes().get(brokerId), group);
-return connection != null && !connection.admits(group, laneBytesMax, true);
-}
+    boolean isCongested(int brokerId, GroupKey group, long laneBytesMax) {
+        OutboundConnection connection = connectionOf(routes().get(brokerId), group);
+        return connection != null && !connection.admits(group, laneBytesMax, true);
+    }
 
-long sendBufferBytes() { return sendBudget.bytes(); }
+    long sendBufferBytes() {
+        return sendBudget.bytes();
+    }
 
     private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route, GroupKey group) {
         return route == null ? null : connectionTo(route.via(), group);
     }
 
     private @Nullable OutboundConnection connectionTo(int brokerId, GroupKey group) {
-Peer next = peers.get(brokerId);
-OutboundLink link = next == null ? null : next.link;
-return link == null ? null : link.connectionFor(group);
-}
+        Peer next = peers.get(brokerId);
+        OutboundLink link = next == null ? null : next.link;
+        return link == null ? null : link.connectionFor(group);
+    }
 
     @Override
     public void close() {
@@ -392,7 +403,8 @@ return link == null ? null : link.connectionFor(group);
         Peer peer = peers.get(id.brokerId());
         if (peer != null) {
             OutboundLink link = peer.link;
-            if (link != null && link.leadsToOtherRunThan(id)) { link.close();
+            if (link != null && link.leadsToOtherRunThan(id)) {
+                link.close();
             }
             peer.nextAttemptMillis = 0;
             checkConnection(id.brokerId(), peer);
@@ -402,9 +414,13 @@ return link == null ? null : link.connectionFor(group);
     private void checkConnections() {
         try {
             ticks++;
-            for (PeerRoute route : routes().values()) { if (!route.isDirect()) { addPeer(route.peer()); } }
+            for (PeerRoute route : routes().values()) {
+                if (!route.isDirect()) {
+                    addPeer(route.peer());
+                }
+            }
             if (ticks % TICKS_PER_TIMEOUT == 0) {
-                monitor.linkedPeers().keySet().forEach(this::addPeer); 
+                monitor.linkedPeers().keySet().forEach(this::addPeer);
             }
             peers.forEach(this::checkConnection);
             monitor.onTick(peers.keySet());
@@ -419,17 +435,18 @@ return link == null ? null : link.connectionFor(group);
         if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
             peer.disconnect();
             listener.disconnect(brokerId);
-} else if (link == null || !link.isOpen()) {
-peer.link = null; // releases the queued frames
-resolveAndConnect(brokerId, peer, now);
-} else if (now - link.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS
- || link.dataSilenceMillis() > settings.timeout().toMillis()) {
-link.close();
-} else { link.onTick(ticks % TICKS_PER_PING == 0, ticks % TICKS_PER_DATA_PING == 0);
-}
-}
+        } else if (link == null || !link.isOpen()) {
+            peer.link = null; // releases the queued frames
+            resolveAndConnect(brokerId, peer, now);
+        } else if (now - link.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS
+                || link.dataSilenceMillis() > settings.timeout().toMillis()) {
+            link.close();
+        } else {
+            link.onTick(ticks % TICKS_PER_PING == 0, ticks % TICKS_PER_DATA_PING == 0);
+        }
+    }
 
-/** Resolves the address on every attempt, because it may have changed. */
+    /** Resolves the address on every attempt, because it may have changed. */
     private void resolveAndConnect(int brokerId, Peer peer, long now) {
         String clusterId = settings.clusterId().get();
         if (now >= peer.nextAttemptMillis && !peer.resolving && !clusterId.isEmpty()) {
@@ -437,43 +454,46 @@ link.close();
             peer.resolving = true;
             resolver.execute(() -> {
                 var address = new InetSocketAddress(peer.address.getHostString(), peer.address.getPort());
-                EventLoops.submit(
-                        controlLoop, () -> openLink(brokerId, peer, address, clusterId));
+                EventLoops.submit(controlLoop, () -> openLink(brokerId, peer, address, clusterId));
             });
         }
     }
 
     @SuppressWarnings("ReferenceEquality")
     private void openLink(int brokerId, Peer peer, InetSocketAddress address, String clusterId) {
-peer.resolving = false;
-if (peers.get(brokerId) != peer) { // replaced during address resolution
-return;
-}
-// A starting broker may know only one of its peers yet.
-int loopsPerPeer = Math.round((float) threads() / Math.max(2, peers.size()));
-OutboundLink link = new OutboundLink(brokerId, loopsPerPeer > 1 ? loopsPerPeer : 0, monitor,
- (owner, kind) -> connect(peer, address, new Handshake(clusterId, self(), brokerId, kind), owner));
-try {
-link.connect(Handshake.Kind.MAIN);
-} catch (ChannelException e) {
-LOG.debug("Cannot open a socket for {}", address, e);
-return;
-}
-peer.link = link;
-if (peers.get(brokerId) != peer) { // removed by another thread, which may have missed this link
-link.close();
-}
-}
+        peer.resolving = false;
+        if (peers.get(brokerId) != peer) { // replaced during address resolution
+            return;
+        }
+        // A starting broker may know only one of its peers yet.
+        int loopsPerPeer = Math.round((float) threads() / Math.max(2, peers.size()));
+        OutboundLink link = new OutboundLink(
+                brokerId,
+                loopsPerPeer > 1 ? loopsPerPeer : 0,
+                monitor,
+                (owner, kind) -> connect(peer, address, new Handshake(clusterId, self(), brokerId, kind), owner));
+        try {
+            link.connect(Handshake.Kind.MAIN);
+        } catch (ChannelException e) {
+            LOG.debug("Cannot open a socket for {}", address, e);
+            return;
+        }
+        peer.link = link;
+        if (peers.get(brokerId) != peer) { // removed by another thread, which may have missed this link
+            link.close();
+        }
+    }
 
-/** Starts to open one connection of a link. Thread-safe. */
-private OutboundConnection connect(Peer peer, InetSocketAddress address, Handshake handshake, OutboundLink link) {
-Channel channel = new NioSocketChannel();
-EventLoops.configure(channel);
+    /** Starts to open one connection of a link. Thread-safe. */
+    private OutboundConnection connect(Peer peer, InetSocketAddress address, Handshake handshake, OutboundLink link) {
+        Channel channel = new NioSocketChannel();
+        EventLoops.configure(channel);
         settings.tls().ifPresent(tls -> {
             SSLEngine engine = tls.newClientEngine(peer.address.getHostString(), peer.address.getPort());
             channel.pipeline().addLast(new PeerTlsHandler(tls, engine, channel, outboundHandshakes));
         });
-        OutboundConnection connection = new OutboundConnection(channel, handshake, link, sendBudget, rejections, monitor);
+        OutboundConnection connection =
+                new OutboundConnection(channel, handshake, link, sendBudget, rejections, monitor);
         channel.pipeline()
                 .addLast(
                         new LengthFieldBasedFrameDecoder(Heartbeat.BYTES_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
@@ -482,18 +502,18 @@ EventLoops.configure(channel);
                 .map(host -> new InetSocketAddress(host, 0))
                 .orElse(null);
         AtomicInteger opened = handshake.kind() == Handshake.Kind.DATA ? dataConnectionsOpened : mainConnectionsOpened;
-EventLoop loop = outboundLoops.get(Math.floorMod(opened.getAndIncrement(), threads()));
-loop.register(channel).addListener(registered -> channel.connect(address, local)
-                .addListener(connected -> {
+        EventLoop loop = outboundLoops.get(Math.floorMod(opened.getAndIncrement(), threads()));
+        loop.register(channel)
+                .addListener(registered -> channel.connect(address, local).addListener(connected -> {
                     if (!connected.isSuccess()) {
                         LOG.debug("Cannot connect to {}", address, connected.cause());
                         connection.close();
                     }
                 }));
         return connection;
-}
+    }
 
-/** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */
+    /** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */
     private static final class AcceptErrorHandler extends ChannelInboundHandlerAdapter {
         private final RateLimitedLog log = new RateLimitedLog(LOG);
         private final long pauseMillis;

@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.ArrayList;
 import io.millrace.common.net.BoundedFrameDecoder;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.ReceiveMemoryPool;
@@ -10,6 +9,7 @@ import io.netty.channel.ChannelInitializer;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,7 +33,7 @@ import java.util.concurrent.TimeUnit;
 final class PeerListener extends ChannelInitializer<Channel> implements InboundConnection.Listener {
     static final int DATA_CONNECTIONS_MAX = 8;
 
-/** The owner of the peers and their routes. */
+    /** The owner of the peers and their routes. */
     interface Owner {
         /** Returns whether a broker of this cluster may connect. */
         boolean admit(PeerId peer);
@@ -52,7 +52,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
     private final Executor tlsHandshakes;
 
     /** The connections of each broker, starting with the main one. */
-private final Map<Integer, List<InboundConnection>> byPeer = new HashMap<>();
+    private final Map<Integer, List<InboundConnection>> byPeer = new HashMap<>();
     /** The connections without a handshake, oldest first. */
     private final Map<InboundConnection, Pending> pending = new LinkedHashMap<>();
 
@@ -86,8 +86,10 @@ private final Map<Integer, List<InboundConnection>> byPeer = new HashMap<>();
                                 "No handshake after " + timeoutMillis + " ms (millrace.cluster.receive-timeout)"),
                         timeoutMillis,
                         TimeUnit.MILLISECONDS);
-        synchronized (this) { closeOldestIfAtLimit(address);
-pending.put(connection, new Pending(address, deadline)); }
+        synchronized (this) {
+            closeOldestIfAtLimit(address);
+            pending.put(connection, new Pending(address, deadline));
+        }
         BoundedFrameDecoder decoder = new BoundedFrameDecoder(
                 memory,
                 limits.receiveTimeout(),
@@ -130,7 +132,7 @@ pending.put(connection, new Pending(address, deadline)); }
         int self = settings.self().brokerId();
         int brokerId = handshake.from().brokerId();
         if (!pending.containsKey(connection) // Another event loop has evicted it.
-|| handshake.to() != self
+                || handshake.to() != self
                 || brokerId == self
                 || clusterId.isEmpty()
                 || !handshake.clusterId().equals(clusterId)) {
@@ -140,15 +142,21 @@ pending.put(connection, new Pending(address, deadline)); }
             connection.requireCertificateOf(brokerId);
         }
         if (handshake.kind() == Handshake.Kind.DATA) {
-List<InboundConnection> link = byPeer.get(brokerId);
-if (link == null || link.size() > DATA_CONNECTIONS_MAX || !handshake.from().equals(link.get(0).peer())) { return false; }
-link.add(connection);
-} else if (owner.admit(handshake.from())) {
-disconnect(brokerId); // A crashed host sends no FIN, so its old connections may still be open.
-byPeer.put(brokerId, new ArrayList<>(List.of(connection)));
-} else { return false; }
-removePending(connection);
-return true;
+            List<InboundConnection> link = byPeer.get(brokerId);
+            if (link == null
+                    || link.size() > DATA_CONNECTIONS_MAX
+                    || !handshake.from().equals(link.get(0).peer())) {
+                return false;
+            }
+            link.add(connection);
+        } else if (owner.admit(handshake.from())) {
+            disconnect(brokerId); // A crashed host sends no FIN, so its old connections may still be open.
+            byPeer.put(brokerId, new ArrayList<>(List.of(connection)));
+        } else {
+            return false;
+        }
+        removePending(connection);
+        return true;
     }
 
     @Override
@@ -160,16 +168,20 @@ return true;
     public synchronized void onClosed(InboundConnection connection) {
         removePending(connection);
         PeerId peer = connection.peer();
-        if (peer != null && byPeer.getOrDefault(peer.brokerId(), List.of()).contains(connection)) { disconnect(peer.brokerId());
+        if (peer != null && byPeer.getOrDefault(peer.brokerId(), List.of()).contains(connection)) {
+            disconnect(peer.brokerId());
         }
     }
 
     synchronized void disconnect(int brokerId) {
-List<InboundConnection> link = byPeer.remove(brokerId);
-if (link != null) { link.forEach(InboundConnection::close);
-monitor.onInboundClosed(brokerId);
+        List<InboundConnection> link = byPeer.remove(brokerId);
+        if (link != null) {
+            link.forEach(InboundConnection::close);
+            monitor.onInboundClosed(brokerId);
         }
     }
 
-    synchronized void pushHeartbeats() { byPeer.values().forEach(link -> link.get(0).pushHeartbeat()); }
+    synchronized void pushHeartbeats() {
+        byPeer.values().forEach(link -> link.get(0).pushHeartbeat());
+    }
 }

@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.OptionalLong;
 import io.millrace.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -9,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -46,9 +46,9 @@ final class PeerLiveness {
     static final int RELAYS_MAX = 3;
 
     /** With fewer links, an update costs less than the timer that would postpone it. */
-private static final int PACED_LINKS_MIN = 8;
+    private static final int PACED_LINKS_MIN = 8;
 
-private static final long NEVER = Long.MIN_VALUE / 2;
+    private static final long NEVER = Long.MIN_VALUE / 2;
 
     private static final class Link {
         /** The sender on the inbound connection, or null if there is none. */
@@ -72,11 +72,11 @@ private static final long NEVER = Long.MIN_VALUE / 2;
         /** When this link was last found closed or silent. */
         long brokenMillis = NEVER;
 
-/** The brokers to which the peer has no working link, and since when this broker knows that. */
-Map<Integer, Long> wantedSinceMillis = new TreeMap<>();
+        /** The brokers to which the peer has no working link, and since when this broker knows that. */
+        Map<Integer, Long> wantedSinceMillis = new TreeMap<>();
 
-/** Whether that map must be rebuilt, because the peer's links or this broker's routes have changed. */
-boolean wantedIsStale = true;
+        /** Whether that map must be rebuilt, because the peer's links or this broker's routes have changed. */
+        boolean wantedIsStale = true;
 
         long heardMillis() {
             return peer != null && heartbeat != null && heartbeat.bootId() == peer.bootId()
@@ -100,15 +100,15 @@ boolean wantedIsStale = true;
     private long lastEpoch;
     private Vitals vitals = Vitals.UNKNOWN;
 
-/** The brokers whose link worked at the last update. The instance is replaced only if that changes. */
-private Set<Integer> direct = Set.of();
+    /** The brokers whose link worked at the last update. The instance is replaced only if that changes. */
+    private Set<Integer> direct = Set.of();
 
-/** Whether the last update found only direct routes on working links, and no offers. */
-private boolean steady;
+    /** Whether the last update found only direct routes on working links, and no offers. */
+    private boolean steady;
 
-private boolean needsUpdate;
-private long updatedMillis = NEVER;
-private long entriesExamined;
+    private boolean needsUpdate;
+    private long updatedMillis = NEVER;
+    private long entriesExamined;
 
     PeerLiveness(PeerId self, long timeoutMillis) {
         this.self = self;
@@ -119,17 +119,21 @@ private long entriesExamined;
     void onInbound(PeerId peer, long nowMillis) {
         Link link = link(peer.brokerId());
         needsUpdate |= !steady || !direct.contains(peer.brokerId()) || !peer.equals(link.peer);
-link.peer = peer;
+        link.peer = peer;
         link.inboundMillis = nowMillis;
     }
 
     void onHeartbeat(int brokerId, Heartbeat heartbeat, long nowMillis) {
         Link link = link(brokerId);
         Heartbeat last = link.heartbeat;
-needsUpdate |= !steady || !direct.contains(brokerId) || last == null || !heartbeat.offers().isEmpty()
-|| !heartbeat.state().equals(last.state()) || heartbeat.vitals().isWithdrawn() != last.vitals().isWithdrawn();
-link.wantedIsStale |= last == null || !heartbeat.direct().equals(last.direct());
-link.heartbeat = heartbeat;
+        needsUpdate |= !steady
+                || !direct.contains(brokerId)
+                || last == null
+                || !heartbeat.offers().isEmpty()
+                || !heartbeat.state().equals(last.state())
+                || heartbeat.vitals().isWithdrawn() != last.vitals().isWithdrawn();
+        link.wantedIsStale |= last == null || !heartbeat.direct().equals(last.direct());
+        link.heartbeat = heartbeat;
         link.heartbeatMillis = nowMillis;
     }
 
@@ -144,8 +148,8 @@ link.heartbeat = heartbeat;
     private Link onClosed(int brokerId, long nowMillis) {
         Link link = link(brokerId);
         link.closures++;
-link.wantedIsStale = true;
-needsUpdate = true;
+        link.wantedIsStale = true;
+        needsUpdate = true;
         if (!link.bypassed && isFresh(link.heardMillis(), nowMillis)) {
             link.lostMillis = nowMillis;
         }
@@ -154,7 +158,7 @@ needsUpdate = true;
 
     void setVitals(Vitals own) {
         needsUpdate |= own.isWithdrawn() != vitals.isWithdrawn();
-vitals = own;
+        vitals = own;
     }
 
     /** Returns the vitals of the brokers whose link works, including those that have withdrawn. */
@@ -179,41 +183,47 @@ vitals = own;
     }
 
     /** Looks for links that have fallen silent, and forgets the links to all but the known brokers. */
-void onTick(Set<Integer> known, long nowMillis) {
-needsUpdate |= links.keySet().retainAll(known) || !steady;
-for (int brokerId : direct) {
-needsUpdate = needsUpdate || !isWorking(link(brokerId), nowMillis);
-}
-}
+    void onTick(Set<Integer> known, long nowMillis) {
+        needsUpdate |= links.keySet().retainAll(known) || !steady;
+        for (int brokerId : direct) {
+            needsUpdate = needsUpdate || !isWorking(link(brokerId), nowMillis);
+        }
+    }
 
-/** The limit is one tick below a third of the timeout, because a silence may be noticed only at the next tick. */
-private boolean isWorking(Link link, long nowMillis) {
-return !link.bypassed && nowMillis - link.heardMillis() < timeoutMillis / 3 - timeoutMillis / PeerConnections.TICKS_PER_TIMEOUT;
-}
+    /** The limit is one tick below a third of the timeout, because a silence may be noticed only at the next tick. */
+    private boolean isWorking(Link link, long nowMillis) {
+        return !link.bypassed
+                && nowMillis - link.heardMillis()
+                        < timeoutMillis / 3 - timeoutMillis / PeerConnections.TICKS_PER_TIMEOUT;
+    }
 
-/**
+    /**
      * Returns the time until {@link #update} is due, or empty if it would change nothing. An update examines every link, so
      * the pause between two updates grows with the links, up to 1% of the timeout at 100 links.
      */
-OptionalLong updateDelayMillis(long nowMillis) {
-long pauseMillis = links.size() < PACED_LINKS_MIN ? 0 : timeoutMillis * Math.min(links.size(), 100) / 10_000;
-return needsUpdate ? OptionalLong.of(Math.max(0, updatedMillis + pauseMillis - nowMillis)) : OptionalLong.empty();
-}
+    OptionalLong updateDelayMillis(long nowMillis) {
+        long pauseMillis = links.size() < PACED_LINKS_MIN ? 0 : timeoutMillis * Math.min(links.size(), 100) / 10_000;
+        return needsUpdate
+                ? OptionalLong.of(Math.max(0, updatedMillis + pauseMillis - nowMillis))
+                : OptionalLong.empty();
+    }
 
-/** Returns how many links, routes and offers have been examined, as a measure of work that no machine affects. */
-long entriesExamined() { return entriesExamined; }
+    /** Returns how many links, routes and offers have been examined, as a measure of work that no machine affects. */
+    long entriesExamined() {
+        return entriesExamined;
+    }
 
     private Link link(int brokerId) {
         entriesExamined++;
-return links.computeIfAbsent(brokerId, id -> new Link());
+        return links.computeIfAbsent(brokerId, id -> new Link());
     }
 
     /** Chooses the routes, and returns one for each live broker. */
     Map<Integer, PeerRoute> update(long nowMillis) {
-long epochBefore = lastEpoch;
-if (steady) { // The updates that were skipped would have found no fresher route.
-chosen.replaceAll((brokerId, route) -> new Chosen(route.candidate, route.epoch, nowMillis));
-}
+        long epochBefore = lastEpoch;
+        if (steady) { // The updates that were skipped would have found no fresher route.
+            chosen.replaceAll((brokerId, route) -> new Chosen(route.candidate, route.epoch, nowMillis));
+        }
         Map<Integer, Chosen> next = new TreeMap<>();
         Map<Integer, PeerRoute> routes = new TreeMap<>();
         candidates(nowMillis).forEach((brokerId, candidates) -> {
@@ -246,23 +256,28 @@ chosen.replaceAll((brokerId, route) -> new Chosen(route.candidate, route.epoch, 
         });
         chosen = next;
         updateDirect(lastEpoch > epochBefore, nowMillis);
-needsUpdate = false;
-updatedMillis = nowMillis;
-return Collections.unmodifiableMap(routes); }
+        needsUpdate = false;
+        updatedMillis = nowMillis;
+        return Collections.unmodifiableMap(routes);
+    }
 
-private void updateDirect(boolean hasNewRoute, long nowMillis) {
-Set<Integer> working = new TreeSet<>();
-steady = chosen.values().stream().allMatch(route -> route.candidate.relays == 0);
-links.forEach((brokerId, link) -> {
-entriesExamined++;
-if (link.heartbeat != null && isWorking(link, nowMillis)) {
-working.add(brokerId);
-steady &= link.heartbeat.offers().isEmpty();
-} else { steady &= !chosen.containsKey(brokerId); }
-});
-if (hasNewRoute || !direct.containsAll(working)) { links.values().forEach(link -> link.wantedIsStale = true); }
-direct = working.equals(direct) ? direct : working;
-}
+    private void updateDirect(boolean hasNewRoute, long nowMillis) {
+        Set<Integer> working = new TreeSet<>();
+        steady = chosen.values().stream().allMatch(route -> route.candidate.relays == 0);
+        links.forEach((brokerId, link) -> {
+            entriesExamined++;
+            if (link.heartbeat != null && isWorking(link, nowMillis)) {
+                working.add(brokerId);
+                steady &= link.heartbeat.offers().isEmpty();
+            } else {
+                steady &= !chosen.containsKey(brokerId);
+            }
+        });
+        if (hasNewRoute || !direct.containsAll(working)) {
+            links.values().forEach(link -> link.wantedIsStale = true);
+        }
+        direct = working.equals(direct) ? direct : working;
+    }
 
     private Map<Integer, List<Candidate>> candidates(long nowMillis) {
         Map<Integer, List<Candidate>> byBroker = new TreeMap<>();
@@ -280,7 +295,8 @@ direct = working.equals(direct) ? direct : working;
                 return;
             }
             entriesExamined += 1 + link.heartbeat.offers().size();
-add.accept(new Candidate(new Path(link.peer, via, link.closures, 0), link.heartbeat.state(), 0, link.heardMillis()));
+            add.accept(new Candidate(
+                    new Path(link.peer, via, link.closures, 0), link.heartbeat.state(), 0, link.heardMillis()));
             for (Heartbeat.Offer offer : link.heartbeat.offers()) {
                 long heardMillis = Math.min(link.heardMillis(), link.heartbeatMillis - offer.silenceMillis());
                 if (isUsable(offer, via, heardMillis)) {
@@ -344,43 +360,46 @@ add.accept(new Candidate(new Path(link.peer, via, link.closures, 0), link.heartb
      * <p>A direct route is offered only if it still worked when the receiver reported its own link as broken. Otherwise,
      * when a rack falls silent, every broker would offer all of that rack's dying routes to every other broker.
      */
-Heartbeat heartbeatFor(int brokerId, Payload state, long nowMillis) {
-List<Heartbeat.Offer> offers = new ArrayList<>();
-for (var wanted = wantedBy(brokerId, nowMillis).entrySet().iterator(); wanted.hasNext(); ) {
-Map.Entry<Integer, Long> since = wanted.next();
-entriesExamined++;
-Chosen route = chosen.get(since.getKey());
-long heardMillis = route == null ? NEVER : lastHeardMillis(route.candidate);
-if (route != null && (route.candidate.relays > 0 || heardMillis > since.getValue() - timeoutMillis / 6)) {
-Candidate own = route.candidate;
-offers.add(new Heartbeat.Offer(own.path.peer, own.state, own.relays, route.epoch, (int) (nowMillis - heardMillis)));
-} else if (route == null || !direct.contains(since.getKey())) {
-wanted.remove(); // The update that finds the route working again has the map rebuilt.
-}
-}
-return new Heartbeat(self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX);
-}
+    Heartbeat heartbeatFor(int brokerId, Payload state, long nowMillis) {
+        List<Heartbeat.Offer> offers = new ArrayList<>();
+        for (var wanted = wantedBy(brokerId, nowMillis).entrySet().iterator(); wanted.hasNext(); ) {
+            Map.Entry<Integer, Long> since = wanted.next();
+            entriesExamined++;
+            Chosen route = chosen.get(since.getKey());
+            long heardMillis = route == null ? NEVER : lastHeardMillis(route.candidate);
+            if (route != null && (route.candidate.relays > 0 || heardMillis > since.getValue() - timeoutMillis / 6)) {
+                Candidate own = route.candidate;
+                offers.add(new Heartbeat.Offer(
+                        own.path.peer, own.state, own.relays, route.epoch, (int) (nowMillis - heardMillis)));
+            } else if (route == null || !direct.contains(since.getKey())) {
+                wanted.remove(); // The update that finds the route working again has the map rebuilt.
+            }
+        }
+        return new Heartbeat(self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX);
+    }
 
-private Map<Integer, Long> wantedBy(int brokerId, long nowMillis) {
-Link link = link(brokerId);
-if (link.wantedIsStale) {
-Set<Integer> theirs = link.heartbeat == null ? Set.of() : link.heartbeat.direct();
-Map<Integer, Long> wanted = new TreeMap<>();
-chosen.forEach((id, route) -> {
-entriesExamined++;
-if (id != brokerId && route.candidate.path.via != brokerId && !theirs.contains(id)) {
-wanted.put(id, link.wantedSinceMillis.getOrDefault(id, nowMillis));
-}
-});
-link.wantedSinceMillis = wanted;
-link.wantedIsStale = false;
-}
-return link.wantedSinceMillis;
-}
+    private Map<Integer, Long> wantedBy(int brokerId, long nowMillis) {
+        Link link = link(brokerId);
+        if (link.wantedIsStale) {
+            Set<Integer> theirs = link.heartbeat == null ? Set.of() : link.heartbeat.direct();
+            Map<Integer, Long> wanted = new TreeMap<>();
+            chosen.forEach((id, route) -> {
+                entriesExamined++;
+                if (id != brokerId && route.candidate.path.via != brokerId && !theirs.contains(id)) {
+                    wanted.put(id, link.wantedSinceMillis.getOrDefault(id, nowMillis));
+                }
+            });
+            link.wantedSinceMillis = wanted;
+            link.wantedIsStale = false;
+        }
+        return link.wantedSinceMillis;
+    }
 
-/** A link may have been heard since the last update, because that alone causes none. */
-private long lastHeardMillis(Candidate route) {
-Link link = links.get(route.path.via);
-return route.relays == 0 && link != null && link.closures == route.path.closures ? Math.max(route.heardMillis, link.heardMillis()) : route.heardMillis;
-}
+    /** A link may have been heard since the last update, because that alone causes none. */
+    private long lastHeardMillis(Candidate route) {
+        Link link = links.get(route.path.via);
+        return route.relays == 0 && link != null && link.closures == route.path.closures
+                ? Math.max(route.heardMillis, link.heardMillis())
+                : route.heardMillis;
+    }
 }

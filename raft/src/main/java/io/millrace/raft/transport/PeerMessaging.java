@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.stream.IntStream;
 import akka.actor.setup.Setup;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
@@ -30,6 +29,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -72,8 +72,8 @@ public final class PeerMessaging extends ActorRefResolver {
     }
 
     private ActorRef<InboundFrame> spawnInbox(int index) {
-Map<Long, Long> epochs = new HashMap<>();
-Behavior<InboundFrame> behavior = Behaviors.receiveMessage(frame -> {
+        Map<Long, Long> epochs = new HashMap<>();
+        Behavior<InboundFrame> behavior = Behaviors.receiveMessage(frame -> {
             frame.release();
             try {
                 receive(frame.brokerId(), frame.bytes(), epochs);
@@ -83,12 +83,14 @@ Behavior<InboundFrame> behavior = Behaviors.receiveMessage(frame -> {
             return Behaviors.same();
         });
         return system.systemActorOf(behavior, "peer-inbox-" + index, Props.empty());
-}
+    }
 
-/** Starts to receive messages. Those of different brokers are deserialized and delivered in parallel. Call it once. */
-public void start() {
-List<ActorRef<InboundFrame>> inboxes = IntStream.range(0, connections.threads()).mapToObj(this::spawnInbox).toList();
-connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
+    /** Starts to receive messages. Those of different brokers are deserialized and delivered in parallel. Call it once. */
+    public void start() {
+        List<ActorRef<InboundFrame>> inboxes = IntStream.range(0, connections.threads())
+                .mapToObj(this::spawnInbox)
+                .toList();
+        connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
             @Override
             public void onFrame(InboundFrame frame) {
                 inboxes.get(Math.floorMod(frame.brokerId(), inboxes.size())).tell(frame);
@@ -146,7 +148,9 @@ connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
     public static <T> boolean tryTell(ActorRef<T> to, T message, int bytes) {
         if (bytes > SMALL_MESSAGE_BYTES
                 && to instanceof PeerRef<T> remote
-                && remote.messaging().connections.isCongested(remote.brokerId(), ReservedAddresses.ACTORS, WINDOW_BYTES)) {
+                && remote.messaging()
+                        .connections
+                        .isCongested(remote.brokerId(), ReservedAddresses.ACTORS, WINDOW_BYTES)) {
             return false;
         }
         to.tell(message);
@@ -202,11 +206,12 @@ connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
     }
 
     /** @param epochs the highest epoch that this inbox has received, by the sender's boot id */
-private void receive(int from, ByteBuffer frame, Map<Long, Long> epochs) throws NotSerializableException {
+    private void receive(int from, ByteBuffer frame, Map<Long, Long> epochs) throws NotSerializableException {
         long bootId = frame.getLong();
         long epoch = frame.getLong();
         if (frame.getLong() != connections.self().bootId()
-                || !isCurrent(from, bootId, epoch, epochs) || !frame.hasRemaining()) {
+                || !isCurrent(from, bootId, epoch, epochs)
+                || !frame.hasRemaining()) {
             return;
         }
         String name = LengthPrefixed.getString(frame);

@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.concurrent.TimeUnit;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RunningClock;
 import io.millrace.raft.model.Payload;
@@ -9,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -102,21 +101,26 @@ final class PeerMonitor {
     }
 
     private void scheduleUpdate() {
-if (!updateScheduled) {
-liveness.updateDelayMillis(clock.millis()).ifPresent(delayMillis -> {
-updateScheduled = true;
-EventLoops.submit(loop, delayMillis == 0 ? this::update : () -> {
-var unused = loop.schedule(this::update, delayMillis, TimeUnit.MILLISECONDS);
-});
-});
-}}
+        if (!updateScheduled) {
+            liveness.updateDelayMillis(clock.millis()).ifPresent(delayMillis -> {
+                updateScheduled = true;
+                EventLoops.submit(
+                        loop,
+                        delayMillis == 0
+                                ? this::update
+                                : () -> {
+                                    var unused = loop.schedule(this::update, delayMillis, TimeUnit.MILLISECONDS);
+                                });
+            });
+        }
+    }
 
     private void update() {
         Map<Integer, PeerRoute> before = routes;
         Map<Integer, PeerRoute> after;
         synchronized (this) {
             updateScheduled = false;
-after = liveness.update(clock.millis());
+            after = liveness.update(clock.millis());
         }
         if (after.equals(before) || loop.isShuttingDown()) {
             return;

@@ -11,32 +11,42 @@ import java.util.concurrent.atomic.AtomicLong;
  * empty lane accepts a frame of any size, so the budget can be exceeded by one frame per lane.
  */
 final class SendBudget {
-enum Priority {
-/** Records for a lane that has not been empty for a whole tick. */
-BACKLOG(4),
-RECORDS(6),
-/** The metadata group, and actor messages, which are not retransmitted. */
-CONTROL(7);
+    enum Priority {
+        /** Records for a lane that has not been empty for a whole tick. */
+        BACKLOG(4),
+        RECORDS(6),
+        /** The metadata group, and actor messages, which are not retransmitted. */
+        CONTROL(7);
 
-private final int eighths;
+        private final int eighths;
 
-Priority(int eighths) { this.eighths = eighths; }
-}
+        Priority(int eighths) {
+            this.eighths = eighths;
+        }
+    }
 
-private final long eighthBytes;
-private final AtomicLong usedBytes = new AtomicLong();
-private final AtomicInteger lanes = new AtomicInteger();
+    private final long eighthBytes;
+    private final AtomicLong usedBytes = new AtomicLong();
+    private final AtomicInteger lanes = new AtomicInteger();
 
-SendBudget(long bytesMax) { this.eighthBytes = bytesMax / 8; }
+    SendBudget(long bytesMax) {
+        this.eighthBytes = bytesMax / 8;
+    }
 
-/** Returns whether a lane that holds this many bytes may accept another frame. */
-boolean admits(Priority priority, long laneBytes) {
-return laneBytes * lanes.get() <= eighthBytes || usedBytes.get() < priority.eighths * eighthBytes;
-}
+    /** Returns whether a lane that holds this many bytes may accept another frame. */
+    boolean admits(Priority priority, long laneBytes) {
+        return laneBytes * lanes.get() <= eighthBytes || usedBytes.get() < priority.eighths * eighthBytes;
+    }
 
-void addLanes(int delta) { lanes.addAndGet(delta); }
+    void addLanes(int delta) {
+        lanes.addAndGet(delta);
+    }
 
-void addBytes(long delta) { usedBytes.addAndGet(delta); }
+    void addBytes(long delta) {
+        usedBytes.addAndGet(delta);
+    }
 
-long bytes() { return usedBytes.get(); }
+    long bytes() {
+        return usedBytes.get();
+    }
 }

@@ -24,8 +24,8 @@ final class SendQueue {
 
         final AtomicLong bytes = new AtomicLong();
 
-/** The ticks since the lane was last empty. */
-final AtomicLong busyTicks = new AtomicLong();
+        /** The ticks since the lane was last empty. */
+        final AtomicLong busyTicks = new AtomicLong();
     }
 
     private final Lane metadata = new Lane();
@@ -37,34 +37,39 @@ final AtomicLong busyTicks = new AtomicLong();
     private final AtomicLong totalBytes = new AtomicLong();
 
     private final SendBudget budget;
-private boolean closed;
+    private boolean closed;
 
-// Confined to the event loop
+    // Confined to the event loop
     private int turn;
     private long turnBytes;
     private int nextPart;
 
-    SendQueue(SendBudget budget) { this.budget = budget; budget.addLanes(lanes.size()); }
+    SendQueue(SendBudget budget) {
+        this.budget = budget;
+        budget.addLanes(lanes.size());
+    }
 
-/** @param isBulk whether the frame may carry records */
-boolean admits(GroupKey group, boolean isBulk) {
-Lane lane = laneOf(group);
-var bulk = lane.busyTicks.get() > 1 ? SendBudget.Priority.BACKLOG : SendBudget.Priority.RECORDS;
-return budget.admits(isBulk ? bulk : SendBudget.Priority.CONTROL, lane.bytes.get());
-}
+    /** @param isBulk whether the frame may carry records */
+    boolean admits(GroupKey group, boolean isBulk) {
+        Lane lane = laneOf(group);
+        var bulk = lane.busyTicks.get() > 1 ? SendBudget.Priority.BACKLOG : SendBudget.Priority.RECORDS;
+        return budget.admits(isBulk ? bulk : SendBudget.Priority.CONTROL, lane.bytes.get());
+    }
 
-void onTick() {
-for (Lane lane : lanes) { lane.busyTicks.updateAndGet(ticks -> lane.frames.isEmpty() ? 0 : ticks + 1); }
-}
+    void onTick() {
+        for (Lane lane : lanes) {
+            lane.busyTicks.updateAndGet(ticks -> lane.frames.isEmpty() ? 0 : ticks + 1);
+        }
+    }
 
-/** Returns the queued bytes to the budget. Frames that are added later are not charged. Call it once. */
-synchronized void close() {
-closed = true;
-budget.addLanes(-lanes.size());
-budget.addBytes(-totalBytes.get());
-}
+    /** Returns the queued bytes to the budget. Frames that are added later are not charged. Call it once. */
+    synchronized void close() {
+        closed = true;
+        budget.addLanes(-lanes.size());
+        budget.addBytes(-totalBytes.get());
+    }
 
-long bytes() {
+    long bytes() {
         return totalBytes.get();
     }
 
@@ -124,12 +129,16 @@ long bytes() {
         lane.bytes.addAndGet(-frameBytes);
         turnBytes += frameBytes;
         nextPart = 0;
-if (lane.frames.isEmpty()) { lane.busyTicks.lazySet(0); }
+        if (lane.frames.isEmpty()) {
+            lane.busyTicks.lazySet(0);
+        }
         return true;
     }
 
     private synchronized void charge(long bytes) {
-totalBytes.addAndGet(bytes);
-if (!closed) { budget.addBytes(bytes); }
-}
+        totalBytes.addAndGet(bytes);
+        if (!closed) {
+            budget.addBytes(bytes);
+        }
+    }
 }

@@ -1,9 +1,5 @@
 package io.millrace.raft.transport;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.concurrent.ConcurrentHashMap;
 import static io.millrace.raft.transport.PeerFixtures.CLUSTER;
 import static io.millrace.raft.transport.PeerFixtures.GROUP;
 import static io.millrace.raft.transport.PeerFixtures.awaitClosed;
@@ -11,6 +7,7 @@ import static io.millrace.raft.transport.PeerFixtures.id;
 import static io.millrace.raft.transport.PeerFixtures.readHeartbeat;
 import static io.millrace.raft.transport.PeerFixtures.write;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.routing.GroupKey;
@@ -29,11 +26,14 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests peer connections over real loopback sockets. */
 @Timeout(120)
@@ -47,7 +47,7 @@ class PeerConnectionsTest {
 
     private int loops = TestPeer.THREADS;
 
-private TestPeer broker(int id) throws IOException {
+    private TestPeer broker(int id) throws IOException {
         TestPeer peer = new TestPeer(id, timeout, receiveTimeout, Optional.empty(), loops);
         open.add(peer);
         return peer;
@@ -91,7 +91,7 @@ private TestPeer broker(int id) throws IOException {
         ByteBuffer frame = ByteBuffer.allocate(20).putLong(0, 5);
 
         assertThat(Heartbeat.parse(frame, null).vitals()).isEqualTo(Vitals.UNKNOWN);
-assertThat(Heartbeat.parse(frame.rewind(), null).dataConnectionsMax()).isZero();
+        assertThat(Heartbeat.parse(frame.rewind(), null).dataConnectionsMax()).isZero();
     }
 
     @Test
@@ -100,7 +100,8 @@ assertThat(Heartbeat.parse(frame.rewind(), null).dataConnectionsMax()).isZero();
         TestPeer receiver = broker(2);
         for (int run = 0; run < 2; run++) {
             TestPeer sender = broker(1);
-            try (Socket introduction = connect(sender, new Handshake(CLUSTER, receiver.id(), 1, Handshake.Kind.LEGACY))) {
+            try (Socket introduction =
+                    connect(sender, new Handshake(CLUSTER, receiver.id(), 1, Handshake.Kind.LEGACY))) {
                 awaitClosed(introduction); // A broker connects back at once, but otherwise only on a tick.
             }
             sender.connect(receiver);
@@ -180,7 +181,7 @@ assertThat(Heartbeat.parse(frame.rewind(), null).dataConnectionsMax()).isZero();
 
     @Test
     void silentConnectionsDoNotLockOutAPeer() throws Exception {
-loops = 1; // Several loops do not see the connections in the order of their arrival.
+        loops = 1; // Several loops do not see the connections in the order of their arrival.
         TestPeer receiver = broker(2);
         List<Socket> silent = new ArrayList<>();
         try (Socket established = connectWithHandshake(receiver)) {
@@ -305,7 +306,8 @@ loops = 1; // Several loops do not see the connections in the order of their arr
         long epoch = receiver.routeTo(1).epoch();
         List<Handshake> invalid = List.of(
                 new Handshake("another cluster", id(3, 1), 2, Handshake.Kind.LEGACY),
-                new Handshake(CLUSTER, id(3, 1), 5, Handshake.Kind.LEGACY), // for a broker that used this address earlier
+                new Handshake(
+                        CLUSTER, id(3, 1), 5, Handshake.Kind.LEGACY), // for a broker that used this address earlier
                 new Handshake(CLUSTER, id(2, 1), 2, Handshake.Kind.LEGACY),
                 new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.LEGACY));
         for (Handshake handshake : invalid) {
@@ -326,7 +328,8 @@ loops = 1; // Several loops do not see the connections in the order of their arr
             broker(1).connections.addPeer(id(2, unresponsive.getLocalPort()));
             try (Socket socket = unresponsive.accept()) {
                 socket.getOutputStream()
-                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0).toFrame(null)
+                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0)
+                                .toFrame(null)
                                 .array());
                 awaitClosed(socket);
             }
@@ -384,105 +387,127 @@ loops = 1; // Several loops do not see the connections in the order of their arr
     }
 
     @ParameterizedTest
-@ValueSource(ints = {1, 8})
-void groupsAreSpreadOverTheLoopsAndStayInOrder(int threads) throws Exception {
-loops = threads;
-TestPeer sender = broker(1);
-TestPeer receiver = broker(2);
-sender.connect(receiver);
-Set<Thread> readers = ConcurrentHashMap.newKeySet();
-receiver.connections.register(ReservedAddresses.NOT_RUNNING, frame -> { readers.add(Thread.currentThread()); receiver.received.add(frame); });
+    @ValueSource(ints = {1, 8})
+    void groupsAreSpreadOverTheLoopsAndStayInOrder(int threads) throws Exception {
+        loops = threads;
+        TestPeer sender = broker(1);
+        TestPeer receiver = broker(2);
+        sender.connect(receiver);
+        Set<Thread> readers = ConcurrentHashMap.newKeySet();
+        receiver.connections.register(ReservedAddresses.NOT_RUNNING, frame -> {
+            readers.add(Thread.currentThread());
+            receiver.received.add(frame);
+        });
 
-for (int i = 0; i < 1_000; i++) { // A broker often leads every n-th partition.
-sender.connections.send(2, new GroupKey(5, 4 * (i % 20)), List.of(ByteBuffer.allocate(4).putInt(0, i / 20)));
-}
+        for (int i = 0; i < 1_000; i++) { // A broker often leads every n-th partition.
+            sender.connections.send(
+                    2,
+                    new GroupKey(5, 4 * (i % 20)),
+                    List.of(ByteBuffer.allocate(4).putInt(0, i / 20)));
+        }
 
-int[] next = new int[80];
-for (int i = 0; i < 1_000; i++) {
-InboundFrame frame = receiver.received.take();
-assertThat(frame.bytes().getInt()).isEqualTo(next[frame.group().index()]++);
-}
-assertThat(receiver.dataSockets).hasSize(threads / 2);
-assertThat(readers).hasSize(Math.max(1, threads / 2));
-}
+        int[] next = new int[80];
+        for (int i = 0; i < 1_000; i++) {
+            InboundFrame frame = receiver.received.take();
+            assertThat(frame.bytes().getInt()).isEqualTo(next[frame.group().index()]++);
+        }
+        assertThat(receiver.dataSockets).hasSize(threads / 2);
+        assertThat(readers).hasSize(Math.max(1, threads / 2));
+    }
 
-@ParameterizedTest
-@ValueSource(booleans = {false, true})
-void lossOfOneDataConnectionChangesTheEpochAtBothEnds(boolean silently) throws Exception {
-timeout = Duration.ofSeconds(1);
-TestPeer sender = broker(1);
-TestPeer receiver = broker(2);
-sender.connect(receiver);
-Map<TestPeer, Long> epochs = Map.of(sender, sender.routeTo(2).epoch(), receiver, receiver.routeTo(1).epoch());
-List<Socket> link = List.copyOf(receiver.dataSockets);
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void lossOfOneDataConnectionChangesTheEpochAtBothEnds(boolean silently) throws Exception {
+        timeout = Duration.ofSeconds(1);
+        TestPeer sender = broker(1);
+        TestPeer receiver = broker(2);
+        sender.connect(receiver);
+        Map<TestPeer, Long> epochs = Map.of(
+                sender, sender.routeTo(2).epoch(), receiver, receiver.routeTo(1).epoch());
+        List<Socket> link = List.copyOf(receiver.dataSockets);
 
-if (silently) { receiver.blackHoled.add(link.get(link.size() - 1)); } else { link.get(link.size() - 1).close(); }
+        if (silently) {
+            receiver.blackHoled.add(link.get(link.size() - 1));
+        } else {
+            link.get(link.size() - 1).close();
+        }
 
-Await.until("the whole link is closed", () -> link.stream().allMatch(Socket::isClosed));
-epochs.forEach((peer, epoch) -> Await.until("the route has a new epoch", () -> peer.connections.routes().values().stream().anyMatch(route -> route.epoch() > epoch)));
-}
-
-@Test
-void dataConnectionsNeedAMainConnectionAndAreLimited() throws Exception {
-TestPeer receiver = broker(2);
-Handshake data = new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.DATA);
-try (Socket early = connect(receiver, data)) { assertThat(early.getInputStream().read()).isEqualTo(-1); }
-List<Socket> accepted = new ArrayList<>();
-try (Socket main = connectWithHandshake(receiver)) {
-for (int i = 0; i < PeerListener.DATA_CONNECTIONS_MAX; i++) {
-accepted.add(connect(receiver, data));
-assertThat(readHeartbeat(accepted.get(i))).isEqualTo(Heartbeat.EMPTY);
-}
-try (Socket surplus = connect(receiver, data)) { assertThat(surplus.getInputStream().read()).isEqualTo(-1); }
-awaitHandled(main, receiver);
-}
-for (Socket socket : accepted) { try (socket) { awaitClosed(socket); } }
-}
-
-@Test
-void peerOfRelease2GetsAllFramesOnOneConnection() throws Exception {
-timeout = SHORT_TIMEOUT;
-TestPeer sender = broker(1);
-try (ServerSocket old = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-Socket from = connect(sender, new Handshake(CLUSTER, id(2, old.getLocalPort()), 1, Handshake.Kind.LEGACY));
-Socket to = old.accept()) {
-Await.until("a frame is accepted", () -> {
-write(from, 0, new byte[0]);
-write(to, 20, ByteBuffer.allocate(20).putLong(2).array());
-return sender.send(2, new byte[10_000]);
-});
-
-assertThat(to.getInputStream().readNBytes(10_000)).hasSize(10_000);
-}
-}
+        Await.until("the whole link is closed", () -> link.stream().allMatch(Socket::isClosed));
+        epochs.forEach((peer, epoch) ->
+                Await.until("the route has a new epoch", () -> peer.connections.routes().values().stream()
+                        .anyMatch(route -> route.epoch() > epoch)));
+    }
 
     @Test
-void unchangedLinksAreOmittedExceptForRelease2() throws Exception {
-TestPeer receiver = broker(2);
-try (Socket old = connectWithHandshake(receiver);
-Socket current = connect(receiver, new Handshake(CLUSTER, id(3, 1), 2, Handshake.Kind.MAIN))) {
-assertThat(readHeartbeat(current).direct()).isEmpty();
-receiver.connections.announce(Payload.EMPTY);
-write(old, 0, new byte[0]);
-write(current, 0, new byte[0]);
-
-assertThat(readHeartbeat(old).direct()).isEmpty();
-assertThatThrownBy(() -> readHeartbeat(current)).hasMessage("A heartbeat lists -1 brokers");
-}
-}
+    void dataConnectionsNeedAMainConnectionAndAreLimited() throws Exception {
+        TestPeer receiver = broker(2);
+        Handshake data = new Handshake(CLUSTER, id(1, 1), 2, Handshake.Kind.DATA);
+        try (Socket early = connect(receiver, data)) {
+            assertThat(early.getInputStream().read()).isEqualTo(-1);
+        }
+        List<Socket> accepted = new ArrayList<>();
+        try (Socket main = connectWithHandshake(receiver)) {
+            for (int i = 0; i < PeerListener.DATA_CONNECTIONS_MAX; i++) {
+                accepted.add(connect(receiver, data));
+                assertThat(readHeartbeat(accepted.get(i))).isEqualTo(Heartbeat.EMPTY);
+            }
+            try (Socket surplus = connect(receiver, data)) {
+                assertThat(surplus.getInputStream().read()).isEqualTo(-1);
+            }
+            awaitHandled(main, receiver);
+        }
+        for (Socket socket : accepted) {
+            try (socket) {
+                awaitClosed(socket);
+            }
+        }
+    }
 
     @Test
-void closedLinkReturnsItsBytesToTheBudget() throws Exception {
-TestPeer sender = broker(1);
-TestPeer receiver = broker(2);
-sender.connect(receiver);
-receiver.throttle(1, 0);
-byte[] large = new byte[1 << 20];
-while (sender.send(2, large)) {} // fills the queue
-assertThat(sender.connections.sendBufferBytes()).isPositive();
+    void peerOfRelease2GetsAllFramesOnOneConnection() throws Exception {
+        timeout = SHORT_TIMEOUT;
+        TestPeer sender = broker(1);
+        try (ServerSocket old = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                Socket from =
+                        connect(sender, new Handshake(CLUSTER, id(2, old.getLocalPort()), 1, Handshake.Kind.LEGACY));
+                Socket to = old.accept()) {
+            Await.until("a frame is accepted", () -> {
+                write(from, 0, new byte[0]);
+                write(to, 20, ByteBuffer.allocate(20).putLong(2).array());
+                return sender.send(2, new byte[10_000]);
+            });
 
-receiver.close();
+            assertThat(to.getInputStream().readNBytes(10_000)).hasSize(10_000);
+        }
+    }
 
-Await.until("the budget is unused", () -> sender.connections.sendBufferBytes() == 0);
-}
+    @Test
+    void unchangedLinksAreOmittedExceptForRelease2() throws Exception {
+        TestPeer receiver = broker(2);
+        try (Socket old = connectWithHandshake(receiver);
+                Socket current = connect(receiver, new Handshake(CLUSTER, id(3, 1), 2, Handshake.Kind.MAIN))) {
+            assertThat(readHeartbeat(current).direct()).isEmpty();
+            receiver.connections.announce(Payload.EMPTY);
+            write(old, 0, new byte[0]);
+            write(current, 0, new byte[0]);
+
+            assertThat(readHeartbeat(old).direct()).isEmpty();
+            assertThatThrownBy(() -> readHeartbeat(current)).hasMessage("A heartbeat lists -1 brokers");
+        }
+    }
+
+    @Test
+    void closedLinkReturnsItsBytesToTheBudget() throws Exception {
+        TestPeer sender = broker(1);
+        TestPeer receiver = broker(2);
+        sender.connect(receiver);
+        receiver.throttle(1, 0);
+        byte[] large = new byte[1 << 20];
+        while (sender.send(2, large)) {} // fills the queue
+        assertThat(sender.connections.sendBufferBytes()).isPositive();
+
+        receiver.close();
+
+        Await.until("the budget is unused", () -> sender.connections.sendBufferBytes() == 0);
+    }
 }

@@ -52,6 +52,7 @@ class PeerProtocolFuzzTest {
         liveness.onHeartbeat(2, heartbeat, 0);
         assertThat(liveness.update(0)).containsKey(2).doesNotContainKey(1);
         Heartbeat forwarded = liveness.heartbeatFor(3, Payload.EMPTY, 0);
-        assertThat(Heartbeat.parse(forwarded.toFrame(null).position(Integer.BYTES), null)).isEqualTo(forwarded);
+        assertThat(Heartbeat.parse(forwarded.toFrame(null).position(Integer.BYTES), null))
+                .isEqualTo(forwarded);
     }
 }

@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.stream.Stream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.routing.GroupKey;
@@ -12,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class SendQueueTest {
@@ -19,10 +19,10 @@ class SendQueueTest {
             List.of(new GroupKey(0, 0), ReservedAddresses.ACTORS, PeerFixtures.GROUP);
 
     private static final long BUDGET_BYTES = 256L << 20;
-private static final byte[] APPEND = new byte[1 << 20];
+    private static final byte[] APPEND = new byte[1 << 20];
 
-private final SendBudget budget = new SendBudget(BUDGET_BYTES);
-private final SendQueue queue = new SendQueue(budget);
+    private final SendBudget budget = new SendBudget(BUDGET_BYTES);
+    private final SendQueue queue = new SendQueue(budget);
     private final ByteBuf sent = Unpooled.buffer();
 
     @Test
@@ -51,31 +51,40 @@ private final SendQueue queue = new SendQueue(budget);
         assertThat(drainFrames().stream().sorted(byLane).toList())
                 .isEqualTo(added.stream().sorted(byLane).toList());
         assertThat(LANES.stream().map(queue::bytes)).containsOnly(0L);
-assertThat(budget.bytes()).isZero(); }
+        assertThat(budget.bytes()).isZero();
+    }
 
-@Test
-void stalledRackLeavesSpaceForHealthyPeersAndReturnsItsBytes() {
-List<SendQueue> stalled = Stream.generate(() -> new SendQueue(budget)).limit(33).toList();
-for (int tick = 0; tick < 100; tick++) {
-for (SendQueue each : stalled) { fill(each, PeerFixtures.GROUP, 1); each.onTick(); }
-}
-assertThat(budget.bytes()).isBetween(BUDGET_BYTES / 2, BUDGET_BYTES / 2 + APPEND.length);
+    @Test
+    void stalledRackLeavesSpaceForHealthyPeersAndReturnsItsBytes() {
+        List<SendQueue> stalled =
+                Stream.generate(() -> new SendQueue(budget)).limit(33).toList();
+        for (int tick = 0; tick < 100; tick++) {
+            for (SendQueue each : stalled) {
+                fill(each, PeerFixtures.GROUP, 1);
+                each.onTick();
+            }
+        }
+        assertThat(budget.bytes()).isBetween(BUDGET_BYTES / 2, BUDGET_BYTES / 2 + APPEND.length);
 
-fill(queue, PeerFixtures.GROUP, 1_000);
-assertThat(queue.bytes()).isGreaterThanOrEqualTo(BUDGET_BYTES / 4);
-fill(queue, LANES.get(0), 1_000);
-assertThat(queue.bytes(LANES.get(0))).isGreaterThanOrEqualTo(BUDGET_BYTES / 8);
-assertThat(budget.bytes()).isLessThan(BUDGET_BYTES);
-assertThat(new SendQueue(budget).admits(PeerFixtures.GROUP, true)).as("an empty lane").isTrue();
+        fill(queue, PeerFixtures.GROUP, 1_000);
+        assertThat(queue.bytes()).isGreaterThanOrEqualTo(BUDGET_BYTES / 4);
+        fill(queue, LANES.get(0), 1_000);
+        assertThat(queue.bytes(LANES.get(0))).isGreaterThanOrEqualTo(BUDGET_BYTES / 8);
+        assertThat(budget.bytes()).isLessThan(BUDGET_BYTES);
+        assertThat(new SendQueue(budget).admits(PeerFixtures.GROUP, true))
+                .as("an empty lane")
+                .isTrue();
 
-stalled.forEach(SendQueue::close);
-fill(stalled.get(0), LANES.get(0), 1);
-assertThat(budget.bytes()).isEqualTo(queue.bytes());
-}
+        stalled.forEach(SendQueue::close);
+        fill(stalled.get(0), LANES.get(0), 1);
+        assertThat(budget.bytes()).isEqualTo(queue.bytes());
+    }
 
-private static void fill(SendQueue to, GroupKey group, int framesMax) {
-for (int i = 0; i < framesMax && to.admits(group, !group.isMetadata()); i++) { to.add(group, List.of(ByteBuffer.wrap(APPEND))); }
-}
+    private static void fill(SendQueue to, GroupKey group, int framesMax) {
+        for (int i = 0; i < framesMax && to.admits(group, !group.isMetadata()); i++) {
+            to.add(group, List.of(ByteBuffer.wrap(APPEND)));
+        }
+    }
 
     /** Queues a frame that starts with the number of its lane, and returns a copy. */
     private ByteBuffer add(int lane, byte[] body) {

@@ -1,22 +1,22 @@
 package io.millrace.raft.transport;
 
-import org.jspecify.annotations.Nullable;
-import java.util.HashSet;
-import java.util.Set;
-import java.nio.ByteBuffer;
 import io.millrace.common.net.RunningClock;
 import io.millrace.raft.model.Payload;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Brokers that run {@link PeerLiveness} on virtual time, with the connection handling of {@link PeerConnections}. A cut
@@ -35,12 +35,12 @@ final class SimulatedPeers {
 
     private final List<Connection> connections = new ArrayList<>();
     private final Set<Integer> ids = new HashSet<>();
-private long nowMillis;
+    private long nowMillis;
 
     SimulatedPeers(int size, long seed) {
         random = new Random(new SplittableRandom(seed).nextLong());
         cut = new boolean[size][size];
-IntStream.range(0, size).forEach(ids::add);
+        IntStream.range(0, size).forEach(ids::add);
         IntStream.range(0, size).forEach(id -> brokers.add(new Broker(id)));
     }
 
@@ -70,7 +70,7 @@ IntStream.range(0, size).forEach(ids::add);
         final PeerId self;
         Map<Integer, PeerRoute> routes = Map.of();
         boolean paused;
-long heartbeatBytes;
+        long heartbeatBytes;
 
         final PeerLiveness liveness;
         private final RunningClock clock =
@@ -80,7 +80,6 @@ long heartbeatBytes;
         private boolean crashed;
         private long nextTickMillis = nowMillis + random.nextInt(2 * TICK_MILLIS);
         private int ticks;
-        
 
         private Broker(int id) {
             this.id = id;
@@ -111,8 +110,8 @@ long heartbeatBytes;
                 ticks++;
                 brokers.stream().filter(other -> other.id != id).forEach(this::checkConnection);
                 liveness.onTick(ids, clock.millis());
-}
-if (liveness.updateDelayMillis(clock.millis()).orElse(-1) == 0) {
+            }
+            if (liveness.updateDelayMillis(clock.millis()).orElse(-1) == 0) {
                 update();
             }
         }
@@ -159,9 +158,12 @@ if (liveness.updateDelayMillis(clock.millis()).orElse(-1) == 0) {
         final Broker to;
         final Queue<Packet> forward = new ArrayDeque<>();
         final Queue<Packet> backward = new ArrayDeque<>();
+
         @Nullable Heartbeat sent;
-@Nullable Heartbeat received;
-boolean established;
+
+        @Nullable Heartbeat received;
+
+        boolean established;
         long heardMillis;
         long responseMillis = -TICK_MILLIS;
 
@@ -182,7 +184,7 @@ boolean established;
                     && receiver.isRunning()
                     && !cut[sender.id][receiver.id]) {
                 packets.remove().onArrival.run();
-                }
+            }
         }
 
         void onHandshake() {
@@ -209,14 +211,14 @@ boolean established;
         void sendHeartbeat() {
             Heartbeat heartbeat = to.liveness.heartbeatFor(from.id, Payload.EMPTY, to.clock.millis());
             ByteBuffer frame = heartbeat.toFrame(sent);
-sent = heartbeat;
-send(backward, () -> {
+            sent = heartbeat;
+            send(backward, () -> {
                 if (equals(from.outbound.get(to.id))) {
                     established = true;
                     heardMillis = from.clock.millis();
                     from.heartbeatBytes += frame.remaining();
-received = Heartbeat.parse(frame.position(Integer.BYTES), received);
-from.liveness.onHeartbeat(to.id, received, heardMillis);
+                    received = Heartbeat.parse(frame.position(Integer.BYTES), received);
+                    from.liveness.onHeartbeat(to.id, received, heardMillis);
                 }
             });
         }

@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.concurrent.atomic.AtomicInteger;
 import io.millrace.testing.Await;
 import io.millrace.testing.Ports;
 import java.io.DataInputStream;
@@ -35,8 +34,9 @@ final class TestPeer implements FrameReceiver, AutoCloseable {
 
     static final int HANDSHAKES_MAX = 16;
 
-/** Gives each link two data connections. */
-static final int THREADS = 4;
+    /** Gives each link two data connections. */
+    static final int THREADS = 4;
+
     private static final AtomicLong LAST_BOOT_ID = new AtomicLong(100);
 
     final PeerConnections connections;
@@ -44,12 +44,12 @@ static final int THREADS = 4;
     final BlockingQueue<Integer> unreachable = new LinkedBlockingQueue<>();
 
     /** The plaintext data connections that the proxy has accepted. */
-final List<Socket> dataSockets = new CopyOnWriteArrayList<>();
+    final List<Socket> dataSockets = new CopyOnWriteArrayList<>();
 
-/** The connections whose bytes the proxy discards. */
-final List<Socket> blackHoled = new CopyOnWriteArrayList<>();
+    /** The connections whose bytes the proxy discards. */
+    final List<Socket> blackHoled = new CopyOnWriteArrayList<>();
 
-/** The port is reserved, because other peers keep connecting to it after this one has closed. */
+    /** The port is reserved, because other peers keep connecting to it after this one has closed. */
     private final ServerSocket proxy = new ServerSocket(Ports.reserveOne(), 50, InetAddress.getLoopbackAddress());
 
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
@@ -61,16 +61,19 @@ final List<Socket> blackHoled = new CopyOnWriteArrayList<>();
     }
 
     TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerTls> tls) throws IOException {
-this(brokerId, timeout, receiveTimeout, tls, THREADS); }
+        this(brokerId, timeout, receiveTimeout, tls, THREADS);
+    }
 
-TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerTls> tls, int loops) throws IOException {
+    TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerTls> tls, int loops)
+            throws IOException {
         connections = PeerConnections.open(new PeerConnections.Settings(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 Optional.of("127.0.0.1"),
                 new PeerId(brokerId, LAST_BOOT_ID.incrementAndGet(), "127.0.0.1", proxy.getLocalPort()),
                 timeout,
                 () -> PeerFixtures.CLUSTER,
-                new PeerConnections.Limits(80 << 20, 64L << 20, 256L << 20, 32 << 20, receiveTimeout, HANDSHAKES_MAX, loops),
+                new PeerConnections.Limits(
+                        80 << 20, 64L << 20, 256L << 20, 32 << 20, receiveTimeout, HANDSHAKES_MAX, loops),
                 tls));
         connections.register(PeerFixtures.GROUP, this);
         inBackground(() -> {
@@ -138,9 +141,11 @@ TestPeer(int brokerId, Duration timeout, Duration receiveTimeout, Optional<PeerT
             if (plaintext) {
                 Handshake handshake = Handshake.parse(ByteBuffer.wrap(in.readNBytes(in.readInt())));
                 from = handshake.from().brokerId();
-                if (handshake.kind() == Handshake.Kind.DATA) { dataSockets.add(client); }
-awaitQuota(from);
-PeerFixtures.write(server, handshake);
+                if (handshake.kind() == Handshake.Kind.DATA) {
+                    dataSockets.add(client);
+                }
+                awaitQuota(from);
+                PeerFixtures.write(server, handshake);
             }
             byte[] buffer = new byte[64 * 1024];
             for (int end = in.read(buffer); end > 0; end = in.read(buffer)) {

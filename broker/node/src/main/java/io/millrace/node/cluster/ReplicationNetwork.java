@@ -17,8 +17,8 @@ public final class ReplicationNetwork {
     /** The limit for each lane to a peer. Beyond it the peer is down or far behind, and Raft will resend. */
     private static final long QUEUE_BYTES_MAX = 64L << 20;
 
-/** The limit for all lanes together. The backlog of stalled peers gets half of it. */
-private static final long SEND_BYTES_MAX = Runtime.getRuntime().maxMemory() / 4;
+    /** The limit for all lanes together. The backlog of stalled peers gets half of it. */
+    private static final long SEND_BYTES_MAX = Runtime.getRuntime().maxMemory() / 4;
     /**
      * The frame size limit. An entry is sent in one frame, and is normally no larger than a request. After
      * deduplication, however, the remaining records may grow to their decompressed size.
@@ -44,11 +44,13 @@ private static final long SEND_BYTES_MAX = Runtime.getRuntime().maxMemory() / 4;
         long largestFrameBytes = Math.max(settings.decompressedBytesMax(), settings.requestBytesMax()) * 5L / 4;
         PeerConnections.Limits limits = new PeerConnections.Limits(
                 FRAME_BYTES_MAX,
-                QUEUE_BYTES_MAX, SEND_BYTES_MAX, Math.max(cluster.receiveBytesMax(), largestFrameBytes),
+                QUEUE_BYTES_MAX,
+                SEND_BYTES_MAX,
+                Math.max(cluster.receiveBytesMax(), largestFrameBytes),
                 cluster.receiveTimeout(),
                 (int) Math.max(1, Math.min(HANDSHAKES_MAX, descriptorsMax)),
-// With few cores, a second thread adds context switches but no parallelism.
-(Runtime.getRuntime().availableProcessors() + 1) / 2);
+                // With few cores, a second thread adds context switches but no parallelism.
+                (Runtime.getRuntime().availableProcessors() + 1) / 2);
         try {
             return PeerConnections.open(new PeerConnections.Settings(
                     listen,

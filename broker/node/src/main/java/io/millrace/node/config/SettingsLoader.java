@@ -111,7 +111,12 @@ public final class SettingsLoader {
                     .withFallback(fromEnvironment(environment))
                     .withFallback(fromFile);
             Config defaults = defaultsForHeap(Runtime.getRuntime().maxMemory())
-                    .withFallback(ConfigFactory.parseMap(Map.of("millrace.cluster.receive-memory", Runtime.getRuntime().maxMemory() / 8), "default of 1/8 of the heap")).withFallback(millraceReferenceConfigs())
+                    .withFallback(ConfigFactory.parseMap(
+                            Map.of(
+                                    "millrace.cluster.receive-memory",
+                                    Runtime.getRuntime().maxMemory() / 8),
+                            "default of 1/8 of the heap"))
+                    .withFallback(millraceReferenceConfigs())
                     .withFallback(reference);
             return given.withFallback(
                             defaultRequestSize(given.withFallback(defaults).resolve()))

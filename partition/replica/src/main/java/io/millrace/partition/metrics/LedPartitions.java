@@ -1,11 +1,11 @@
 package io.millrace.partition.metrics;
 
-import java.util.function.ToLongFunction;
 import io.millrace.partition.routing.ReplicaId;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
+import java.util.function.ToLongFunction;
 
 /** The partitions that this broker leads, with their load meters. Thread-safe. */
 public final class LedPartitions {
@@ -28,7 +28,9 @@ public final class LedPartitions {
     }
 
     /** Returns whether a partition has more lagging members than the caller expects. */
-public boolean hasLaggingMembers(ToLongFunction<ReplicaId> expected) {
-return meters.entrySet().stream().anyMatch(led -> led.getValue().laggingMembers() > 0 && led.getValue().laggingMembers() > expected.applyAsLong(led.getKey()));
-}
+    public boolean hasLaggingMembers(ToLongFunction<ReplicaId> expected) {
+        return meters.entrySet().stream()
+                .anyMatch(led -> led.getValue().laggingMembers() > 0
+                        && led.getValue().laggingMembers() > expected.applyAsLong(led.getKey()));
+    }
 }

@@ -1,12 +1,12 @@
 package io.millrace.node.cluster.membership;
 
-import akka.cluster.InternalClusterAction;
-import akka.cluster.ClusterEvent;
-import akka.actor.typed.javadsl.Adapter;
-import akka.actor.typed.ActorRef;
 import akka.actor.AddressFromURIString;
+import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.Adapter;
 import akka.cluster.Cluster;
+import akka.cluster.ClusterEvent;
+import akka.cluster.InternalClusterAction;
 import akka.cluster.Member;
 import akka.cluster.MemberStatus;
 import akka.cluster.Reachability;
@@ -44,7 +44,7 @@ public final class AkkaMembers {
     private final Set<UniqueAddress> downedBy;
 
     private boolean hasJoined;
-private long ticks;
+    private long ticks;
 
     AkkaMembers(ActorSystem<?> system) {
         this.cluster = Cluster.get(system);
@@ -103,26 +103,39 @@ private long ticks;
     }
 
     void subscribe(ActorRef<ClusterEvent.ClusterDomainEvent> subscriber) {
-cluster.subscribe(Adapter.toClassic(subscriber), ClusterEvent.initialStateAsEvents(), ClusterEvent.MemberEvent.class, ClusterEvent.ReachabilityEvent.class);
-}
+        cluster.subscribe(
+                Adapter.toClassic(subscriber),
+                ClusterEvent.initialStateAsEvents(),
+                ClusterEvent.MemberEvent.class,
+                ClusterEvent.ReachabilityEvent.class);
+    }
 
-/** Returns whether all other members are Up and reachable. */
-boolean isIdle() {
-return cluster.state().unreachable().isEmpty() && others.values().stream().allMatch(member -> member.status().equals(MemberStatus.up()));
-}
+    /** Returns whether all other members are Up and reachable. */
+    boolean isIdle() {
+        return cluster.state().unreachable().isEmpty()
+                && others.values().stream().allMatch(member -> member.status().equals(MemberStatus.up()));
+    }
 
-/**
+    /**
      * Runs Akka's periodic tasks. A join or a failover takes several rounds of them, but Akka's own intervals are fixed, and
      * are set for an idle cluster. Every second call gossips only if most members have not seen the latest change.
      */
-void tick() {
-Object gossip = ticks++ % 2 == 0 ? InternalClusterAction.GossipTick$.MODULE$ : InternalClusterAction.GossipSpeedupTick$.MODULE$;
-for (Object task : List.of(InternalClusterAction.ReapUnreachableTick$.MODULE$, InternalClusterAction.LeaderActionsTick$.MODULE$, gossip)) {
-cluster.clusterCore().tell(task, akka.actor.ActorRef.noSender());
-}
-}
+    void tick() {
+        if (cluster.isTerminated()) {
+            return;
+        }
+        Object gossip = ticks++ % 2 == 0
+                ? InternalClusterAction.GossipTick$.MODULE$
+                : InternalClusterAction.GossipSpeedupTick$.MODULE$;
+        for (Object task : List.of(
+                InternalClusterAction.ReapUnreachableTick$.MODULE$,
+                InternalClusterAction.LeaderActionsTick$.MODULE$,
+                gossip)) {
+            cluster.clusterCore().tell(task, akka.actor.ActorRef.noSender());
+        }
+    }
 
-void join(String address) {
+    void join(String address) {
         cluster.join(AddressFromURIString.parse(address));
     }
 
@@ -131,7 +144,7 @@ void join(String address) {
      * members that it cannot reach itself, so nothing is downed until it has recorded that for all of them.
      */
     void apply(MembershipRules.Plan plan) {
-Set<Incarnation> unreachable = new HashSet<>(plan.unreachable());
+        Set<Incarnation> unreachable = new HashSet<>(plan.unreachable());
         others.forEach((id, member) -> PeerFailureDetector.report(
                 cluster.failureDetector(),
                 member.address(),

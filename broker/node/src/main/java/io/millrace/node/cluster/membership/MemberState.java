@@ -24,14 +24,16 @@ record MemberState(
         boolean needsController,
         boolean settled,
         boolean lacksStore,
-        boolean checksGrants, Restart restart) {
+        boolean checksGrants,
+        Restart restart) {
     /** The broker has not tried to join yet. */
     static final long NONE = -1;
 
     /** The broker is alone in an Akka cluster of its own. It does everything except host the controller. */
     static final long DETACHED = -2;
 
-    static final MemberState BOOTING = new MemberState("", NONE, Phase.BOOTING, false, false, false, false, false, Restart.NONE);
+    static final MemberState BOOTING =
+            new MemberState("", NONE, Phase.BOOTING, false, false, false, false, false, Restart.NONE);
 
     private static final int FIXED_BYTES = 10;
 
@@ -47,23 +49,24 @@ record MemberState(
     }
 
     /** Whether the broker intends to stop. The ordinals are sent between brokers, in two bits that release 2.0.0 ignores. */
-enum Restart {
-/** The broker runs release 2.0.0. If it is detached, it restarts without notice. */
-UNKNOWN,
-NONE,
-/** The broker is detached, and its {@link RejoinPolicy} allows a restart. */
-WANTED,
-/** The broker is about to stop, so no other broker may count on it. */
-IMMINENT
-}
+    enum Restart {
+        /** The broker runs release 2.0.0. If it is detached, it restarts without notice. */
+        UNKNOWN,
+        NONE,
+        /** The broker is detached, and its {@link RejoinPolicy} allows a restart. */
+        WANTED,
+        /** The broker is about to stop, so no other broker may count on it. */
+        IMMINENT
+    }
 
-Payload encode() {
+    Payload encode() {
         byte[] utf8 = address.getBytes(StandardCharsets.UTF_8);
         int flags = (hostsController ? 1 : 0)
                 | (needsController ? 2 : 0)
                 | (settled ? 4 : 0)
                 | (lacksStore ? 8 : 0)
-                | (checksGrants ? 16 : 0) | (List.of(Restart.values()).indexOf(restart) << 5);
+                | (checksGrants ? 16 : 0)
+                | (List.of(Restart.values()).indexOf(restart) << 5);
         return Payload.wrap(ByteBuffer.allocate(FIXED_BYTES + utf8.length)
                 .putLong(generation)
                 .put((byte) List.of(Phase.values()).indexOf(phase))
@@ -91,6 +94,7 @@ Payload encode() {
                         (flags & 2) != 0,
                         (flags & 4) != 0,
                         (flags & 8) != 0,
-                        (flags & 16) != 0, Restart.values()[(flags >> 5) & 3]);
+                        (flags & 16) != 0,
+                        Restart.values()[(flags >> 5) & 3]);
     }
 }

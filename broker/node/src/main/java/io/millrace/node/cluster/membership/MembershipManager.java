@@ -1,13 +1,13 @@
 package io.millrace.node.cluster.membership;
 
-import akka.actor.typed.javadsl.TimerScheduler;
-import akka.cluster.ClusterEvent;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import akka.cluster.ClusterEvent;
 import io.millrace.common.net.RunningClock;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.ControllerSingleton;
@@ -16,8 +16,6 @@ import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.controller.metadata.MetadataQuorum;
-import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.membership.MemberState.Phase;
@@ -30,7 +28,6 @@ import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.raft.transport.PeerRoute;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -43,9 +40,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,10 +55,10 @@ public final class MembershipManager {
     private static final Duration STEP_INTERVAL = Duration.ofMillis(100);
     private static final Duration IDLE_STEP_INTERVAL = Duration.ofSeconds(2);
 
-/** How long the steps stay frequent after a change, so that this broker passes it on to the other members. */
-private static final long LINGER_MILLIS = 3_000;
+    /** How long the steps stay frequent after a change, so that this broker passes it on to the other members. */
+    private static final long LINGER_MILLIS = 3_000;
 
-private static final long SYNC_CHECK_MILLIS = 1_000;
+    private static final long SYNC_CHECK_MILLIS = 1_000;
 
     /** What the manager reports to the broker. */
     public enum Event {
@@ -91,9 +86,10 @@ private static final long SYNC_CHECK_MILLIS = 1_000;
             ControllerProxy proxy,
             Behavior<ControllerCommand> controller) {}
 
-    private enum Step { TICK,
-INPUT_CHANGED,
-AKKA_CHANGED
+    private enum Step {
+        TICK,
+        INPUT_CHANGED,
+        AKKA_CHANGED
     }
 
     private final ActorContext<Step> context;
@@ -114,8 +110,8 @@ AKKA_CHANGED
     private long nextJoinMillis;
     private long nextSyncCheckMillis;
     private boolean inSync;
-private long busyUntilMillis;
-private boolean busy = true;
+    private long busyUntilMillis;
+    private boolean busy = true;
 
     /** Creates the behavior. Spawn it under the same path on every broker, once the metadata has caught up. */
     public static Behavior<?> create(
@@ -124,7 +120,8 @@ private boolean busy = true;
             MembershipManager manager = new MembershipManager(context, settings, policy, services, listener);
             ActorRef<Step> self = context.getSelf();
             timers.startTimerWithFixedDelay(Step.TICK, STEP_INTERVAL);
-manager.akka.subscribe(context.messageAdapter(ClusterEvent.ClusterDomainEvent.class, event -> Step.AKKA_CHANGED));
+            manager.akka.subscribe(
+                    context.messageAdapter(ClusterEvent.ClusterDomainEvent.class, event -> Step.AKKA_CHANGED));
             context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INPUT_CHANGED);
             services.peers.subscribe(routes -> self.tell(Step.INPUT_CHANGED));
             services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INPUT_CHANGED));
@@ -183,17 +180,22 @@ manager.akka.subscribe(context.messageAdapter(ClusterEvent.ClusterDomainEvent.cl
             akka.join(plan.join().get().state().address());
         }
         if (plan.restart()) {
-            listener.accept(Event.REJOIN); }
-if (cause == Step.AKKA_CHANGED || !rules.isIdle(seen) || !akka.isIdle()) { busyUntilMillis = nowMillis + LINGER_MILLIS; }
-pace(cause, nowMillis < busyUntilMillis, timers);
-}
+            listener.accept(Event.REJOIN);
+        }
+        if (cause == Step.AKKA_CHANGED || !rules.isIdle(seen) || !akka.isIdle()) {
+            busyUntilMillis = nowMillis + LINGER_MILLIS;
+        }
+        pace(cause, nowMillis < busyUntilMillis, timers);
+    }
 
-private void pace(Step cause, boolean isBusy, TimerScheduler<Step> timers) {
-if (isBusy && (cause == Step.TICK || !busy)) { akka.tick(); }
-if (isBusy != busy) {
-busy = isBusy;
-timers.startTimerWithFixedDelay(Step.TICK, busy ? STEP_INTERVAL : IDLE_STEP_INTERVAL);
-}
+    private void pace(Step cause, boolean isBusy, TimerScheduler<Step> timers) {
+        if (isBusy && (cause == Step.TICK || !busy)) {
+            akka.tick();
+        }
+        if (isBusy != busy) {
+            busy = isBusy;
+            timers.startTimerWithFixedDelay(Step.TICK, busy ? STEP_INTERVAL : IDLE_STEP_INTERVAL);
+        }
     }
 
     private MembershipRules.Observation observe(Map<Integer, PeerRoute> routes, MemberState own) {
@@ -219,7 +221,9 @@ timers.startTimerWithFixedDelay(Step.TICK, busy ? STEP_INTERVAL : IDLE_STEP_INTE
                 localController().isPresent(),
                 services.proxy.needsController(),
                 settled,
-                !services.hasStore, true, isShuttingDown() ? MemberState.Restart.IMMINENT : rules.restart());
+                !services.hasStore,
+                true,
+                isShuttingDown() ? MemberState.Restart.IMMINENT : rules.restart());
     }
 
     /** Only a detached broker reads the result, so the partitions are not scanned while there is none. */
@@ -234,11 +238,14 @@ timers.startTimerWithFixedDelay(Step.TICK, busy ? STEP_INTERVAL : IDLE_STEP_INTE
         }
         return inSync
                 && routes.values().stream().allMatch(route -> route.isDirect() && !route.suspected())
-                && !isShuttingDown(); }
+                && !isShuttingDown();
+    }
 
-private boolean isShuttingDown() { return CoordinatedShutdown.get(context.getSystem()).getShutdownReason().isPresent(); }
+    private boolean isShuttingDown() {
+        return CoordinatedShutdown.get(context.getSystem()).getShutdownReason().isPresent();
+    }
 
-private void updateSingleton(Phase akkaPhase) {
+    private void updateSingleton(Phase akkaPhase) {
         if (rules.generation() == MemberState.DETACHED) {
             singleton.ifPresent(ControllerSingleton::stop);
             singleton = Optional.empty();

@@ -1,20 +1,19 @@
 package io.millrace.node.cluster.membership;
 
-import io.millrace.node.cluster.membership.MemberState.Restart;
-import java.util.stream.Collectors;
-import java.util.function.BinaryOperator;
-import java.util.HashSet;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.node.cluster.membership.MemberState.Phase;
+import io.millrace.node.cluster.membership.MemberState.Restart;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
+import java.util.function.BinaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -44,9 +43,9 @@ final class MembershipRules {
     private static final long URGENT_JOIN_MILLIS = 5_000;
 
     /** Each join restarts Akka's convergence, so brokers that rejoin together get this much more time per broker. */
-private static final long REJOIN_MILLIS_PER_BROKER = 500;
+    private static final long REJOIN_MILLIS_PER_BROKER = 500;
 
-/** How long a silent broker is waited for if only unregistered ones wait, which have no partitions and no clients. */
+    /** How long a silent broker is waited for if only unregistered ones wait, which have no partitions and no clients. */
     private static final long FIRST_START_MILLIS = 15_000;
 
     /** A member that is silent for this long is downed even if it blocks nothing. */
@@ -64,7 +63,10 @@ private static final long REJOIN_MILLIS_PER_BROKER = 500;
      * @param restartable {@link RestartPlanner#restartable} for candidates and absent brokers; slow
      */
     record Metadata(
-            MemberDecisions decisions, Set<Integer> voters, Set<Integer> registered, BinaryOperator<Set<Integer>> restartable) {}
+            MemberDecisions decisions,
+            Set<Integer> voters,
+            Set<Integer> registered,
+            BinaryOperator<Set<Integer>> restartable) {}
 
     /**
      * The input of one step.
@@ -97,7 +99,8 @@ private static final long REJOIN_MILLIS_PER_BROKER = 500;
         NO_MEMBER,
         NO_CONTROLLER,
         SETTLED,
-NOTICE }
+        NOTICE
+    }
 
     private final Incarnation self;
     private final long graceMillis;
@@ -107,18 +110,18 @@ NOTICE }
     private final Map<Incarnation, Long> unreachableSinceMillis = new HashMap<>();
 
     /** The live brokers of the current step, by broker id. */
-private final Map<Integer, LiveBroker> liveById = new HashMap<>();
+    private final Map<Integer, LiveBroker> liveById = new HashMap<>();
 
-/** The other brokers that no Raft group can count on in the current step. */
-private Set<Integer> absent = Set.of();
+    /** The other brokers that no Raft group can count on in the current step. */
+    private Set<Integer> absent = Set.of();
 
-/** Whether a Raft group needs this broker while those are absent, or null if that has not been computed. */
-private @Nullable Boolean needed;
+    /** Whether a Raft group needs this broker while those are absent, or null if that has not been computed. */
+    private @Nullable Boolean needed;
 
-private Restart restart = Restart.NONE;
-private boolean stopping;
-private Set<Long> downedBootIds = Set.of();
-private long nowMillis;
+    private Restart restart = Restart.NONE;
+    private boolean stopping;
+    private Set<Long> downedBootIds = Set.of();
+    private long nowMillis;
     private MemberDecisions decisions = MemberDecisions.NONE;
     private long generation = MemberState.NONE;
 
@@ -142,9 +145,11 @@ private long nowMillis;
     }
 
     /** Returns the value for this broker's {@link MemberState#restart}. */
-Restart restart() { return restart; }
+    Restart restart() {
+        return restart;
+    }
 
-/** Returns whether this broker is detached, and is not about to start a generation. */
+    /** Returns whether this broker is detached, and is not about to start a generation. */
     boolean isDetached() {
         return generation == MemberState.DETACHED && !mustSeed();
     }
@@ -155,28 +160,30 @@ Restart restart() { return restart; }
     }
 
     /** Returns whether the last step found nothing to wait for, so that only a new observation can cause an action. */
-boolean isIdle(Observation seen) {
-return unreachableSinceMillis.isEmpty() && seen.quarantined.isEmpty() && seen.members.size() == seen.live.size() - 1
-&& upMembers(seen).count() == seen.live.size() && controllers(seen).size() == 1;
-}
+    boolean isIdle(Observation seen) {
+        return unreachableSinceMillis.isEmpty()
+                && seen.quarantined.isEmpty()
+                && seen.members.size() == seen.live.size() - 1
+                && upMembers(seen).count() == seen.live.size()
+                && controllers(seen).size() == 1;
+    }
 
-/** Decides what to do. Call it several times per second unless it is idle, once the metadata has caught up. */
+    /** Decides what to do. Call it several times per second unless it is idle, once the metadata has caught up. */
     Plan step(long stepMillis, Observation seen) {
         nowMillis = stepMillis;
         if (!decisions.equals(seen.metadata.decisions)) {
             decisions = seen.metadata.decisions;
-downedBootIds = new HashSet<>(decisions.downedBootIds());
+            downedBootIds = new HashSet<>(decisions.downedBootIds());
             sinceMillis.remove(Condition.NO_CONTROLLER);
         }
         index(seen);
-LiveBroker own = find( self).orElseThrow();
+        LiveBroker own = find(self).orElseThrow();
         updateGeneration(seen, own.state.phase());
         Optional<LiveBroker> join = own.state.phase() == Phase.NOT_JOINED ? chooseSponsor(seen, own) : Optional.empty();
 
         boolean detached = generation == MemberState.DETACHED;
         List<Incarnation> unreachable = seen.members.stream()
-                .filter(member ->
-                        detached || find( member).filter(this::belongs).isEmpty())
+                .filter(member -> detached || find(member).filter(this::belongs).isEmpty())
                 .toList();
         unreachableSinceMillis.keySet().retainAll(new HashSet<>(unreachable));
         unreachable.forEach(member -> unreachableSinceMillis.putIfAbsent(member, nowMillis));
@@ -193,24 +200,25 @@ LiveBroker own = find( self).orElseThrow();
                 areAllAlive(seen) ? 0 : MAJORITY_MILLIS);
         Optional<MetadataCommand.MemberChange> proposal = proposeGeneration(seen, hasMajority)
                 .or(() -> hasMajority && !detached ? proposeDowning(seen, unreachable) : Optional.empty());
-        return new Plan(unreachable, down, join, proposal, mayRestart(seen, hasMajority)); }
+        return new Plan(unreachable, down, join, proposal, mayRestart(seen, hasMajority));
+    }
 
-private void index(Observation seen) {
-Set<Integer> missing = new HashSet<>(seen.metadata.registered);
-liveById.clear();
-for (LiveBroker broker : seen.live) {
-liveById.put(broker.id.brokerId, broker);
-boolean stopsUnannounced = broker.state.restart() == Restart.UNKNOWN && !belongs(broker);
-if (broker.id.equals(self) || (broker.direct && broker.state.phase() == Phase.UP && !stopsUnannounced)) {
-missing.remove(broker.id.brokerId);
-}
-}
-if (!missing.equals(absent)) {
-absent = missing;
-needed = null;
-sinceMillis.remove(Condition.SETTLED);
-}
-}
+    private void index(Observation seen) {
+        Set<Integer> missing = new HashSet<>(seen.metadata.registered);
+        liveById.clear();
+        for (LiveBroker broker : seen.live) {
+            liveById.put(broker.id.brokerId, broker);
+            boolean stopsUnannounced = broker.state.restart() == Restart.UNKNOWN && !belongs(broker);
+            if (broker.id.equals(self) || (broker.direct && broker.state.phase() == Phase.UP && !stopsUnannounced)) {
+                missing.remove(broker.id.brokerId);
+            }
+        }
+        if (!missing.equals(absent)) {
+            absent = missing;
+            needed = null;
+            sinceMillis.remove(Condition.SETTLED);
+        }
+    }
 
     // This broker's own membership
 
@@ -240,19 +248,25 @@ sinceMillis.remove(Condition.SETTLED);
         }
         boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
         if (rejoinPolicy == RejoinPolicy.AFTER_JOINING) {
-// The brokers that restart with this one look like a fault, but a detachment would now be final.
-return hasHeld(Condition.JOINING, joining, STUCK_MILLIS + REJOIN_MILLIS_PER_BROKER * seen.metadata.registered.size())
-|| (urgent && hasHeld(Condition.JOINING, joining, URGENT_JOIN_MILLIS) && isNeeded(seen)) || sponsorLost;
-}
-return hasHeld(Condition.JOINING, joining, urgent ? URGENT_JOIN_MILLIS : STUCK_MILLIS) || sponsorLost;
+            // The brokers that restart with this one look like a fault, but a detachment would now be final.
+            return hasHeld(
+                            Condition.JOINING,
+                            joining,
+                            STUCK_MILLIS + REJOIN_MILLIS_PER_BROKER * seen.metadata.registered.size())
+                    || (urgent && hasHeld(Condition.JOINING, joining, URGENT_JOIN_MILLIS) && isNeeded(seen))
+                    || sponsorLost;
+        }
+        return hasHeld(Condition.JOINING, joining, urgent ? URGENT_JOIN_MILLIS : STUCK_MILLIS) || sponsorLost;
     }
 
     private boolean isNeeded(Observation seen) {
-if (needed == null) { needed = !isRestartable(seen, Set.of(self.brokerId), absent); }
-return needed;
-}
+        if (needed == null) {
+            needed = !isRestartable(seen, Set.of(self.brokerId), absent);
+        }
+        return needed;
+    }
 
-/** Akka never converges while one member has quarantined another. */
+    /** Akka never converges while one member has quarantined another. */
     private boolean isQuarantining(Observation seen) {
         return hasHeld(
                 Condition.QUARANTINE,
@@ -278,35 +292,44 @@ return needed;
      * All detached brokers derive the same set, and its members give notice. Safety does not depend on that agreement: a
      * notice lasts one peer timeout, so of any two brokers that stop, at least one has counted the other as gone.
      */
-private boolean mayRestart(Observation seen, boolean hasMajority) {
-boolean wanted = isDetached() && (rejoinPolicy == RejoinPolicy.ALWAYS || (rejoinPolicy == RejoinPolicy.AFTER_JOINING && upGeneration > 0));
-boolean possible = wanted && hasMajority && controllers(seen).size() == 1;
-boolean noticeEnded = hasHeld(Condition.NOTICE, restart == Restart.IMMINENT, 2 * graceMillis);
-if (restart != Restart.IMMINENT) {
-restart = wanted ? Restart.WANTED : Restart.NONE;
-boolean settled = possible && seen.live.stream().allMatch(broker -> broker.state.phase() == Phase.UP && broker.state.settled());
-if (hasHeld(Condition.SETTLED, settled, rejoinDelayMillis)) {
-sinceMillis.remove(Condition.SETTLED);
-if (isRestartable(seen, announcing(seen, Set.of(Restart.WANTED, Restart.IMMINENT)), absent)) { restart = Restart.IMMINENT; }
-}
-} else if (noticeEnded && !stopping) {
-Set<Integer> gone = new HashSet<>(absent);
-gone.addAll(announcing(seen, Set.of(Restart.IMMINENT)));
-gone.remove(self.brokerId);
-stopping = possible && isRestartable(seen, Set.of(self.brokerId), gone);
-restart = stopping ? Restart.IMMINENT : Restart.WANTED;
-return stopping;
-}
-return false;
-}
+    private boolean mayRestart(Observation seen, boolean hasMajority) {
+        boolean wanted = isDetached()
+                && (rejoinPolicy == RejoinPolicy.ALWAYS
+                        || (rejoinPolicy == RejoinPolicy.AFTER_JOINING && upGeneration > 0));
+        boolean possible = wanted && hasMajority && controllers(seen).size() == 1;
+        boolean noticeEnded = hasHeld(Condition.NOTICE, restart == Restart.IMMINENT, 2 * graceMillis);
+        if (restart != Restart.IMMINENT) {
+            restart = wanted ? Restart.WANTED : Restart.NONE;
+            boolean settled = possible
+                    && seen.live.stream()
+                            .allMatch(broker -> broker.state.phase() == Phase.UP && broker.state.settled());
+            if (hasHeld(Condition.SETTLED, settled, rejoinDelayMillis)) {
+                sinceMillis.remove(Condition.SETTLED);
+                if (isRestartable(seen, announcing(seen, Set.of(Restart.WANTED, Restart.IMMINENT)), absent)) {
+                    restart = Restart.IMMINENT;
+                }
+            }
+        } else if (noticeEnded && !stopping) {
+            Set<Integer> gone = new HashSet<>(absent);
+            gone.addAll(announcing(seen, Set.of(Restart.IMMINENT)));
+            gone.remove(self.brokerId);
+            stopping = possible && isRestartable(seen, Set.of(self.brokerId), gone);
+            restart = stopping ? Restart.IMMINENT : Restart.WANTED;
+            return stopping;
+        }
+        return false;
+    }
 
-private boolean isRestartable(Observation seen, Set<Integer> candidates, Set<Integer> gone) {
-return seen.metadata.restartable.apply(candidates, gone).contains(self.brokerId);
-}
+    private boolean isRestartable(Observation seen, Set<Integer> candidates, Set<Integer> gone) {
+        return seen.metadata.restartable.apply(candidates, gone).contains(self.brokerId);
+    }
 
-private static Set<Integer> announcing(Observation seen, Set<Restart> intentions) {
-return seen.live.stream().filter(broker -> intentions.contains(broker.state.restart())).map(broker -> broker.id.brokerId).collect(Collectors.toSet());
-}
+    private static Set<Integer> announcing(Observation seen, Set<Restart> intentions) {
+        return seen.live.stream()
+                .filter(broker -> intentions.contains(broker.state.restart()))
+                .map(broker -> broker.id.brokerId)
+                .collect(Collectors.toSet());
+    }
 
     // Proposals
 
@@ -328,7 +351,7 @@ return seen.live.stream().filter(broker -> intentions.contains(broker.state.rest
      * also learn of a new run first. The run that seems alive is then the old one, until the peer timeout.
      */
     private Optional<Long> replacedAfterMillis(Observation seen, Incarnation member) {
-        if (member.bootId == decisions.seedBootId() && find( member).isPresent()) {
+        if (member.bootId == decisions.seedBootId() && find(member).isPresent()) {
             // A seed is detached until it has started its generation, and its next heartbeat may be late.
             return Optional.of(patienceMillis(seen, self));
         }
@@ -402,11 +425,15 @@ return seen.live.stream().filter(broker -> intentions.contains(broker.state.rest
         return seen.live.stream().filter(broker -> belongs(broker) && broker.state.phase() == Phase.UP);
     }
 
-    private Optional<LiveBroker> find(Incarnation id) { return Optional.ofNullable(liveById.get(id.brokerId)).filter(broker -> broker.id.equals(id)); }
+    private Optional<LiveBroker> find(Incarnation id) {
+        return Optional.ofNullable(liveById.get(id.brokerId)).filter(broker -> broker.id.equals(id));
+    }
 
-private boolean areAllAlive(Observation seen) { return liveById.keySet().containsAll(seen.metadata.registered); }
+    private boolean areAllAlive(Observation seen) {
+        return liveById.keySet().containsAll(seen.metadata.registered);
+    }
 
-/** Records whether a condition holds, and returns whether it has held without interruption for this long. */
+    /** Records whether a condition holds, and returns whether it has held without interruption for this long. */
     private boolean hasHeld(Condition condition, boolean holds, long millis) {
         if (!holds) {
             sinceMillis.remove(condition);

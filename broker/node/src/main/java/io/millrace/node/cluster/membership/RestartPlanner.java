@@ -1,10 +1,9 @@
 package io.millrace.node.cluster.membership;
 
-import io.millrace.controller.metadata.Reassignment;
-import java.util.stream.Stream;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.routing.ReplicaId;
@@ -15,65 +14,93 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.function.ObjIntConsumer;
+import java.util.stream.Stream;
 
 /** The choice of the brokers that may stop at the same time (decision 061). Pure. */
 public final class RestartPlanner {
-private RestartPlanner() {}
+    private RestartPlanner() {}
 
-/**
+    /**
      * Returns candidates without which each of their Raft groups keeps a majority and its {@code min.insync.replicas}. The
      * result is empty only if no candidate could stop alone. This scans all partitions.
      *
      * @param absent the other brokers that no group can count on
      */
-static Set<Integer> restartable(ClusterMetadata metadata, Set<Integer> candidates, Set<Integer> absent) {
-MetadataQuorum quorum = metadata.quorum();
-if (!quorum.recovering().isEmpty() || !metadata.brokers().keySet().containsAll(quorum.voters())) { return Set.of(); }
-Set<Integer> chosen = new HashSet<>(candidates);
-// The brokers that cannot stop at all are removed first, so that they do not displace others.
-forEachGroup(metadata, (members, spare) -> {
-if (count(members, absent) >= spare) { members.forEach(chosen::remove); }
-});
-// The brokers of one rack share the fewest groups, so this order keeps a whole rack.
-Comparator<Integer> order = Comparator.comparing((Integer id) -> metadata.broker(id).flatMap(BrokerRegistration::rack).orElse("")).thenComparing(Comparator.naturalOrder());
-forEachGroup(metadata, (members, spare) -> {
-if (count(members, chosen) > 1) {
-members.stream().filter(chosen::contains).sorted(order).skip((long) spare - count(members, absent)).toList().forEach(chosen::remove);
-}
-});
-return chosen;
-}
+    static Set<Integer> restartable(ClusterMetadata metadata, Set<Integer> candidates, Set<Integer> absent) {
+        MetadataQuorum quorum = metadata.quorum();
+        if (!quorum.recovering().isEmpty() || !metadata.brokers().keySet().containsAll(quorum.voters())) {
+            return Set.of();
+        }
+        Set<Integer> chosen = new HashSet<>(candidates);
+        // The brokers that cannot stop at all are removed first, so that they do not displace others.
+        forEachGroup(metadata, (members, spare) -> {
+            if (count(members, absent) >= spare) {
+                members.forEach(chosen::remove);
+            }
+        });
+        // The brokers of one rack share the fewest groups, so this order keeps a whole rack.
+        Comparator<Integer> order = Comparator.comparing((Integer id) ->
+                        metadata.broker(id).flatMap(BrokerRegistration::rack).orElse(""))
+                .thenComparing(Comparator.naturalOrder());
+        forEachGroup(metadata, (members, spare) -> {
+            if (count(members, chosen) > 1) {
+                members.stream()
+                        .filter(chosen::contains)
+                        .sorted(order)
+                        .skip((long) spare - count(members, absent))
+                        .toList()
+                        .forEach(chosen::remove);
+            }
+        });
+        return chosen;
+    }
 
-/** Passes the members of each group to the action, with the number of them that it can do without. */
-private static void forEachGroup(ClusterMetadata metadata, ObjIntConsumer<Collection<Integer>> action) {
-visit(metadata.quorum().voters(), metadata.quorum().target(), List.of(), 1, action);
-for (TopicMetadata topic : metadata.topics().values()) {
-int inSyncMin = TopicSettings.of(topic.effectiveSettings()).minInSyncReplicas();
-for (int partition = 0; partition < topic.partitionCount(); partition++) {
-List<Integer> superseded = topic.reassignment(partition).map(Reassignment::supersededTargets).orElse(List.of());
-visit(topic.replicas(partition), topic.targetReplicas(partition), superseded, inSyncMin, action);
-}
-}
-}
+    /** Passes the members of each group to the action, with the number of them that it can do without. */
+    private static void forEachGroup(ClusterMetadata metadata, ObjIntConsumer<Collection<Integer>> action) {
+        visit(metadata.quorum().voters(), metadata.quorum().target(), List.of(), 1, action);
+        for (TopicMetadata topic : metadata.topics().values()) {
+            int inSyncMin = TopicSettings.of(topic.effectiveSettings()).minInSyncReplicas();
+            for (int partition = 0; partition < topic.partitionCount(); partition++) {
+                List<Integer> superseded = topic.reassignment(partition)
+                        .map(Reassignment::supersededTargets)
+                        .orElse(List.of());
+                visit(topic.replicas(partition), topic.targetReplicas(partition), superseded, inSyncMin, action);
+            }
+        }
+    }
 
-/** During a change, any mix of the old and new members may be the voters. */
-private static void visit(Collection<Integer> current, Collection<Integer> target, List<Integer> superseded, int inSyncMin, ObjIntConsumer<Collection<Integer>> action) {
-int size = Math.min(current.size(), target.size());
-action.accept(current.equals(target) && superseded.isEmpty() ? current : Stream.of(current, target, superseded).flatMap(Collection::stream).distinct().toList(),
-size - Math.max(size / 2 + 1, inSyncMin));
-}
+    /** During a change, any mix of the old and new members may be the voters. */
+    private static void visit(
+            Collection<Integer> current,
+            Collection<Integer> target,
+            List<Integer> superseded,
+            int inSyncMin,
+            ObjIntConsumer<Collection<Integer>> action) {
+        int size = Math.min(current.size(), target.size());
+        action.accept(
+                current.equals(target) && superseded.isEmpty()
+                        ? current
+                        : Stream.of(current, target, superseded)
+                                .flatMap(Collection::stream)
+                                .distinct()
+                                .toList(),
+                size - Math.max(size / 2 + 1, inSyncMin));
+    }
 
-private static int count(Collection<Integer> members, Set<Integer> among) {
-int count = 0;
-for (Integer member : members) { count += among.contains(member) ? 1 : 0; }
-return count;
-}
+    private static int count(Collection<Integer> members, Set<Integer> among) {
+        int count = 0;
+        for (Integer member : members) {
+            count += among.contains(member) ? 1 : 0;
+        }
+        return count;
+    }
 
-/** Returns how many members of a partition lag only because their broker is down, which a plan already allows for. */
-public static long membersDown(ClusterMetadata metadata, ReplicaId replica, IntPredicate isAlive) {
-int partition = replica.partition();
-return metadata.topic(replica.topic()).filter(topic -> topic.hasPartition(partition)).stream()
-.flatMap(topic -> topic.replicas(partition).stream().filter(topic.targetReplicas(partition)::contains))
-.filter(brokerId -> !isAlive.test(brokerId)).count();
-}
+    /** Returns how many members of a partition lag only because their broker is down, which a plan already allows for. */
+    public static long membersDown(ClusterMetadata metadata, ReplicaId replica, IntPredicate isAlive) {
+        int partition = replica.partition();
+        return metadata.topic(replica.topic()).filter(topic -> topic.hasPartition(partition)).stream()
+                .flatMap(topic -> topic.replicas(partition).stream().filter(topic.targetReplicas(partition)::contains))
+                .filter(brokerId -> !isAlive.test(brokerId))
+                .count();
+    }
 }

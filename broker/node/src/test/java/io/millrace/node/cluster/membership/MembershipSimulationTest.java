@@ -76,10 +76,10 @@ class MembershipSimulationTest {
                     .as("all host replicas; %s: %s", replay, world)
                     .allMatch(id -> world.state(id).phase() == MemberState.Phase.UP || world.hasAllLinks(id));
             world.run(40_000);
-// Detached brokers that no majority needs may rejoin now. The model checks each restart.
-boolean hasSpare = world.majority().size() > size / 2 + 1;
-world.run(hasSpare && !world.silent.isEmpty() ? size * 40_000L : 0);
-assertThat(world.majority())
+            // Detached brokers that no majority needs may rejoin now. The model checks each restart.
+            boolean hasSpare = world.majority().size() > size / 2 + 1;
+            world.run(hasSpare && !world.silent.isEmpty() ? size * 40_000L : 0);
+            assertThat(world.majority())
                     .as("%s: %s", replay, world)
                     .allMatch(id -> world.state(id).phase() == MemberState.Phase.UP);
             MemberDecisions decided = world.decisions;
@@ -87,9 +87,11 @@ assertThat(world.majority())
             world.run(60_000);
             assertThat(world.decisions).as("%s: %s", replay, world).isEqualTo(decided);
             if (!hasSpare || world.silent.isEmpty()) {
-assertThat(world.restarts).as("no restart under a fault; %s", replay).isEmpty();
-}
-}
+                assertThat(world.restarts)
+                        .as("no restart under a fault; %s", replay)
+                        .isEmpty();
+            }
+        }
         world.silent.clear();
         world.cutLinks.clear();
         world.run(size * 40_000L);

@@ -1,21 +1,15 @@
 package io.millrace.node.cluster.membership;
 
-import java.util.function.BooleanSupplier;
-import java.util.function.BinaryOperator;
-import java.util.NavigableMap;
-import java.util.UUID;
-import java.util.OptionalInt;
-import java.util.Optional;
-import io.millrace.controller.metadata.SecurityMetadata;
-import io.millrace.controller.metadata.DynamicSettings;
-import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.metadata.MetadataQuorum;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.DynamicSettings;
+import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.cluster.membership.MemberState.Phase;
 import io.millrace.node.cluster.membership.MembershipRules.Incarnation;
 import io.millrace.node.cluster.membership.MembershipRules.LiveBroker;
@@ -25,11 +19,17 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.BinaryOperator;
+import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -75,8 +75,8 @@ final class SimulatedMembership {
 
         long runningMillis;
 
-/** When the process is back after it has restarted itself. */
-long startMillis;
+        /** When the process is back after it has restarted itself. */
+        long startMillis;
 
         Node(Incarnation id, RejoinPolicy policy) {
             this.id = id;
@@ -84,8 +84,8 @@ long startMillis;
         }
 
         List<Incarnation> members(Status... statuses) {
-List<Status> wanted = List.of(statuses);
-return gossip.entrySet().stream()
+            List<Status> wanted = List.of(statuses);
+            return gossip.entrySet().stream()
                     .filter(entry -> wanted.contains(entry.getValue().status))
                     .map(Map.Entry::getKey)
                     .toList();
@@ -128,49 +128,67 @@ return gossip.entrySet().stream()
     UnaryOperator<MembershipRules.Plan> mutation = plan -> plan;
 
     /** Replace it to plant a bug. */
-BinaryOperator<Set<Integer>> planner;
+    BinaryOperator<Set<Integer>> planner;
 
-/** The longest time that a broker is gone when it restarts itself. The shortest is half of that. */
-int restartMillisMax;
+    /** The longest time that a broker is gone when it restarts itself. The shortest is half of that. */
+    int restartMillisMax;
 
-/** The brokers that announce no intention to restart, like release 2.0.0. */
-final Set<Integer> legacy = new TreeSet<>();
+    /** The brokers that announce no intention to restart, like release 2.0.0. */
+    final Set<Integer> legacy = new TreeSet<>();
 
-private final Set<Integer> voters;
-private final List<List<Integer>> groups = new ArrayList<>();
-private Set<Integer> lastSilent = Set.of();
-private long lastFaultMillis;
-private final Random random;
+    private final Set<Integer> voters;
+    private final List<List<Integer>> groups = new ArrayList<>();
+    private Set<Integer> lastSilent = Set.of();
+    private long lastFaultMillis;
+    private final Random random;
     private final Map<Integer, Node> nodes = new TreeMap<>();
     private final List<MetadataCommand.MemberChange> proposals = new ArrayList<>();
     private long nowMillis;
     private long lastBootId;
 
     /** Creates a cluster without partitions, in which all brokers are metadata voters. */
-SimulatedMembership(int size, Random random) { this(size, size, List.of(), random); }
+    SimulatedMembership(int size, Random random) {
+        this(size, size, List.of(), random);
+    }
 
-/** Creates a cluster in which a broker's rack is its id modulo 3, and the lowest ids are the metadata voters. */
-SimulatedMembership(int size, int voterCount, List<List<Integer>> partitions, Random random) {
-this.random = random;
-this.voters = IntStream.rangeClosed(1, voterCount).boxed().collect(Collectors.toSet());
-ClusterMetadata metadata = metadata(size, MetadataQuorum.of(voters), partitions, Map.of());
-this.planner = (candidates, absent) -> RestartPlanner.restartable(metadata, candidates, absent);
-groups.add(List.copyOf(voters));
-groups.addAll(partitions);
-IntStream.rangeClosed(1, size).forEach(this::restart);
-}
+    /** Creates a cluster in which a broker's rack is its id modulo 3, and the lowest ids are the metadata voters. */
+    SimulatedMembership(int size, int voterCount, List<List<Integer>> partitions, Random random) {
+        this.random = random;
+        this.voters = IntStream.rangeClosed(1, voterCount).boxed().collect(Collectors.toSet());
+        ClusterMetadata metadata = metadata(size, MetadataQuorum.of(voters), partitions, Map.of());
+        this.planner = (candidates, absent) -> RestartPlanner.restartable(metadata, candidates, absent);
+        groups.add(List.copyOf(voters));
+        groups.addAll(partitions);
+        IntStream.rangeClosed(1, size).forEach(this::restart);
+    }
 
-static ClusterMetadata metadata(int size, MetadataQuorum quorum, List<List<Integer>> partitions, Map<String, String> settings) {
-NavigableMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
-Endpoint endpoint = new Endpoint("host", 1);
-IntStream.rangeClosed(1, size).forEach(id -> brokers.put(id, new BrokerRegistration(id, "directory", endpoint, endpoint, Optional.of("rack" + id % 3))));
-var topic = new TopicMetadata("topic", 1, new UUID(1, 1), 3, partitions, new TreeMap<>(settings));
-return new ClusterMetadata(Optional.empty(), 0, OptionalInt.empty(), brokers, new TreeSet<>(), new TreeMap<>(Map.of("topic", topic)), DynamicSettings.NONE, false, quorum, SecurityMetadata.EMPTY, FeatureRange.INITIAL_LEVEL, MemberDecisions.NONE, 1);
-}
+    static ClusterMetadata metadata(
+            int size, MetadataQuorum quorum, List<List<Integer>> partitions, Map<String, String> settings) {
+        NavigableMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
+        Endpoint endpoint = new Endpoint("host", 1);
+        IntStream.rangeClosed(1, size)
+                .forEach(id -> brokers.put(
+                        id, new BrokerRegistration(id, "directory", endpoint, endpoint, Optional.of("rack" + id % 3))));
+        var topic = new TopicMetadata("topic", 1, new UUID(1, 1), 3, partitions, new TreeMap<>(settings));
+        return new ClusterMetadata(
+                Optional.empty(),
+                0,
+                OptionalInt.empty(),
+                brokers,
+                new TreeSet<>(),
+                new TreeMap<>(Map.of("topic", topic)),
+                DynamicSettings.NONE,
+                false,
+                quorum,
+                SecurityMetadata.EMPTY,
+                FeatureRange.INITIAL_LEVEL,
+                MemberDecisions.NONE,
+                1);
+    }
 
     void restart(int brokerId) {
         lastFaultMillis = nowMillis;
-start(brokerId, RejoinPolicy.ALWAYS);
+        start(brokerId, RejoinPolicy.ALWAYS);
     }
 
     private void start(int brokerId, RejoinPolicy policy) {
@@ -204,27 +222,35 @@ start(brokerId, RejoinPolicy.ALWAYS);
     }
 
     /** Returns whether the brokers that are not silent form one Akka cluster. */
-boolean isOneAkkaCluster() { return nodes.values().stream().filter(node -> !silent.contains(node.id.brokerId()))
+    boolean isOneAkkaCluster() {
+        return nodes.values().stream()
+                .filter(node -> !silent.contains(node.id.brokerId()))
                 .allMatch(node -> node.state.generation() == decisions.generation()
                         && node.members(Status.UP).size() == nodes.size() - silent.size());
     }
 
     /** Runs until a condition holds or the limit is reached, and returns the seconds that this took. */
-int runUntil(BooleanSupplier condition, int secondsMax) {
-int seconds = 0;
-for (; seconds < secondsMax && !condition.getAsBoolean(); seconds++) { run(1_000); }
-return seconds;
-}
+    int runUntil(BooleanSupplier condition, int secondsMax) {
+        int seconds = 0;
+        for (; seconds < secondsMax && !condition.getAsBoolean(); seconds++) {
+            run(1_000);
+        }
+        return seconds;
+    }
 
-void run(long millis) {
-if (!silent.equals(lastSilent)) { lastSilent = Set.copyOf(silent); lastFaultMillis = nowMillis; }
-Map<Integer, Set<Integer>> components = new TreeMap<>();
-for (int id : nodes.keySet()) {
-if (!components.containsKey(id)) {
-Set<Integer> part = component(id);
-part.forEach(member -> components.put(member, part));
-}}
-Set<Integer> majority = majority();
+    void run(long millis) {
+        if (!silent.equals(lastSilent)) {
+            lastSilent = Set.copyOf(silent);
+            lastFaultMillis = nowMillis;
+        }
+        Map<Integer, Set<Integer>> components = new TreeMap<>();
+        for (int id : nodes.keySet()) {
+            if (!components.containsKey(id)) {
+                Set<Integer> part = component(id);
+                part.forEach(member -> components.put(member, part));
+            }
+        }
+        Set<Integer> majority = majority();
         for (long end = nowMillis + millis; nowMillis < end; nowMillis += STEP_MILLIS) {
             if (!majority.isEmpty() && random.nextBoolean()) {
                 proposals.forEach(change -> decisions = decisions.apply(change));
@@ -266,7 +292,10 @@ Set<Integer> majority = majority();
                 .filter(member -> !member.equals(node.id))
                 .toList();
         var metadata = new MembershipRules.Metadata(
-                known, voters, registered ? nodes.keySet() : Set.of(), redundant ? planner : (candidates, absent) -> Set.of());
+                known,
+                voters,
+                registered ? nodes.keySet() : Set.of(),
+                redundant ? planner : (candidates, absent) -> Set.of());
         MembershipRules.Plan plan = mutation.apply(node.rules.step(
                 node.runningMillis,
                 new MembershipRules.Observation(metadata, List.copyOf(node.live.values()), others, node.quarantined)));
@@ -278,17 +307,26 @@ Set<Integer> majority = majority();
         if (plan.restart()) {
             restarts.add(node.id.brokerId());
             start(node.id.brokerId(), RejoinPolicy.AFTER_JOINING);
-node(node.id.brokerId()).startMillis = nowMillis + restartMillisMax - random.nextInt(restartMillisMax / 2 + 1);
-checkMajoritiesWithout(node.id.brokerId());
-} }
+            node(node.id.brokerId()).startMillis =
+                    nowMillis + restartMillisMax - random.nextInt(restartMillisMax / 2 + 1);
+            checkMajoritiesWithout(node.id.brokerId());
+        }
+    }
 
-/** The safety invariant. It cannot hold for a fault that is too recent to have been detected. */
-private void checkMajoritiesWithout(int stopped) {
-for (List<Integer> group : groups) {
-if (group.contains(stopped) && nowMillis - lastFaultMillis > 2_000
-&& group.stream().filter(id -> !silent.contains(id) && state(id).phase() == Phase.UP).count() <= group.size() / 2) {
-throw new AssertionError("The restart of broker " + stopped + " costs the majority of " + group);
-}}}
+    /** The safety invariant. It cannot hold for a fault that is too recent to have been detected. */
+    private void checkMajoritiesWithout(int stopped) {
+        for (List<Integer> group : groups) {
+            if (group.contains(stopped)
+                    && nowMillis - lastFaultMillis > 2_000
+                    && group.stream()
+                                    .filter(id ->
+                                            !silent.contains(id) && state(id).phase() == Phase.UP)
+                                    .count()
+                            <= group.size() / 2) {
+                throw new AssertionError("The restart of broker " + stopped + " costs the majority of " + group);
+            }
+        }
+    }
 
     private MemberState stateOf(Node node) {
         boolean up = node.members(Status.UP).contains(node.id);
@@ -300,7 +338,9 @@ throw new AssertionError("The restart of broker " + stopped + " costs the majori
                 up && node.rules.generation() > 0 && node.isOldest(),
                 requestIsWaiting,
                 node.live.values().stream().allMatch(LiveBroker::direct),
-                false, true, legacy.contains(node.id.brokerId()) ? MemberState.Restart.UNKNOWN : node.rules.restart());
+                false,
+                true,
+                legacy.contains(node.id.brokerId()) ? MemberState.Restart.UNKNOWN : node.rules.restart());
     }
 
     private void join(Node node, Node sponsor) {
@@ -364,11 +404,15 @@ throw new AssertionError("The restart of broker " + stopped + " costs the majori
     private Set<Integer> component(int brokerId) {
         Set<Integer> found = new TreeSet<>(Set.of(brokerId));
         List<Integer> open = new ArrayList<>(found);
-while (!open.isEmpty()) {
-int known = open.remove(open.size() - 1);
-for (int id : nodes.keySet()) { if (isLinked(known, id) && found.add(id)) { open.add(id); } }
-}
-return found;
+        while (!open.isEmpty()) {
+            int known = open.remove(open.size() - 1);
+            for (int id : nodes.keySet()) {
+                if (isLinked(known, id) && found.add(id)) {
+                    open.add(id);
+                }
+            }
+        }
+        return found;
     }
 
     private Node node(int brokerId) {
