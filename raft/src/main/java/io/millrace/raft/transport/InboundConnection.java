@@ -137,7 +137,8 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Sends an extra heartbeat after a change. A heartbeat confirms the connection, so a silent one gets none. Thread-safe.
+     * Sends an extra heartbeat after a change. A heartbeat confirms the connection, so a silent one gets none.
+     * Thread-safe.
      */
     void pushHeartbeat() {
         EventLoops.submit(channel.eventLoop(), () -> {

@@ -77,7 +77,9 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
         });
     }
 
-    /** Returns whether a group's lane is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe. */
+    /**
+     * Returns whether a group's lane is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe.
+     */
     boolean admits(GroupKey group, long laneBytesMax, boolean isBulk) {
         return queue.bytes(group) <= laneBytesMax && queue.admits(group, isBulk);
     }

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The connections on which this broker sends to one other broker (decision 023). Thread-safe.
  *
- * <p>The main connection carries liveness, the metadata group and actor messages. Data groups use it too, unless the link
- * has data connections. Their number is fixed before the first frame, so a group's frames stay in order.
+ * <p>The main connection carries liveness, the metadata group and actor messages. Data groups use it too, unless the
+ * link has data connections. Their number is fixed before the first frame, so a group's frames stay in order.
  *
  * <p>The connections are established and closed as a unit. Quiesced groups depend on this, because they learn of lost
  * frames only from a new {@link PeerRoute#epoch}.

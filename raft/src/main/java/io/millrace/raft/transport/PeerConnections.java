@@ -337,7 +337,10 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return true;
     }
 
-    /** Returns whether a large message should wait, because of its lane on the route to a broker or because of the budget. */
+    /**
+     * Returns whether a large message should wait, because of its lane on the route to a broker or because of the
+     * budget.
+     */
     boolean isCongested(int brokerId, GroupKey group, long laneBytesMax) {
         OutboundConnection connection = connectionOf(routes().get(brokerId), group);
         return connection != null && !connection.admits(group, laneBytesMax, true);

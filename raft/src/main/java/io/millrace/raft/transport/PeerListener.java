@@ -22,8 +22,9 @@ import java.util.concurrent.TimeUnit;
  * The accepting side of the replication port.
  *
  * <p>Each broker has at most one main connection and a few data connections, which are closed together. All other
- * connections have not sent a handshake yet. Their number is limited in total and per address, and at a limit the oldest
- * one is closed. A broker sends its handshake immediately, so a flood of silent connections does not lock it out.
+ * connections have not sent a handshake yet. Their number is limited in total and per address, and at a limit the
+ * oldest one is closed. A broker sends its handshake immediately, so a flood of silent connections does not lock it
+ * out.
  *
  * <p>With TLS, the broker id in a connection's certificate must be the one that its handshake names.
  *

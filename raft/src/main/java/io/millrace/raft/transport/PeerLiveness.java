@@ -198,8 +198,8 @@ final class PeerLiveness {
     }
 
     /**
-     * Returns the time until {@link #update} is due, or empty if it would change nothing. An update examines every link, so
-     * the pause between two updates grows with the links, up to 1% of the timeout at 100 links.
+     * Returns the time until {@link #update} is due, or empty if it would change nothing. An update examines every
+     * link, so the pause between two updates grows with the links, up to 1% of the timeout at 100 links.
      */
     OptionalLong updateDelayMillis(long nowMillis) {
         long pauseMillis = links.size() < PACED_LINKS_MIN ? 0 : timeoutMillis * Math.min(links.size(), 100) / 10_000;
@@ -357,8 +357,9 @@ final class PeerLiveness {
     /**
      * Returns the heartbeat for a broker, with the routes of the last {@link #update}.
      *
-     * <p>A direct route is offered only if it still worked when the receiver reported its own link as broken. Otherwise,
-     * when a rack falls silent, every broker would offer all of that rack's dying routes to every other broker.
+     * <p>A direct route is offered only if it still worked when the receiver reported its own link as broken.
+     * Otherwise, when a rack falls silent, every broker would offer all of that rack's dying routes to every other
+     * broker.
      */
     Heartbeat heartbeatFor(int brokerId, Payload state, long nowMillis) {
         List<Heartbeat.Offer> offers = new ArrayList<>();

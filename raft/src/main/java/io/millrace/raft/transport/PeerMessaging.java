@@ -85,7 +85,9 @@ public final class PeerMessaging extends ActorRefResolver {
         return system.systemActorOf(behavior, "peer-inbox-" + index, Props.empty());
     }
 
-    /** Starts to receive messages. Those of different brokers are deserialized and delivered in parallel. Call it once. */
+    /**
+     * Starts to receive messages. Those of different brokers are deserialized and delivered in parallel. Call it once.
+     */
     public void start() {
         List<ActorRef<InboundFrame>> inboxes = IntStream.range(0, connections.threads())
                 .mapToObj(this::spawnInbox)

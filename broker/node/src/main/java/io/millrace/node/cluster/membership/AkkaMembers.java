@@ -117,8 +117,9 @@ public final class AkkaMembers {
     }
 
     /**
-     * Runs Akka's periodic tasks. A join or a failover takes several rounds of them, but Akka's own intervals are fixed, and
-     * are set for an idle cluster. Every second call gossips only if most members have not seen the latest change.
+     * Runs Akka's periodic tasks. A join or a failover takes several rounds of them, but Akka's own intervals are
+     * fixed, and are set for an idle cluster. Every second call gossips only if most members have not seen the latest
+     * change.
      */
     void tick() {
         if (cluster.isTerminated()) {

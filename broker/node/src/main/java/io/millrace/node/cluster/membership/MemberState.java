@@ -48,7 +48,10 @@ record MemberState(
         LEAVING
     }
 
-    /** Whether the broker intends to stop. The ordinals are sent between brokers, in two bits that release 2.0.0 ignores. */
+    /**
+     * Whether the broker intends to stop. The ordinals are sent between brokers, in two bits that release 2.0.0
+     * ignores.
+     */
     enum Restart {
         /** The broker runs release 2.0.0. If it is detached, it restarts without notice. */
         UNKNOWN,

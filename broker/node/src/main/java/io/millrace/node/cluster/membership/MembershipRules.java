@@ -289,8 +289,8 @@ final class MembershipRules {
     }
 
     /**
-     * All detached brokers derive the same set, and its members give notice. Safety does not depend on that agreement: a
-     * notice lasts one peer timeout, so of any two brokers that stop, at least one has counted the other as gone.
+     * All detached brokers derive the same set, and its members give notice. Safety does not depend on that agreement:
+     * a notice lasts one peer timeout, so of any two brokers that stop, at least one has counted the other as gone.
      */
     private boolean mayRestart(Observation seen, boolean hasMajority) {
         boolean wanted = isDetached()

@@ -21,8 +21,8 @@ public final class RestartPlanner {
     private RestartPlanner() {}
 
     /**
-     * Returns candidates without which each of their Raft groups keeps a majority and its {@code min.insync.replicas}. The
-     * result is empty only if no candidate could stop alone. This scans all partitions.
+     * Returns candidates without which each of their Raft groups keeps a majority and its {@code min.insync.replicas}.
+     * The result is empty only if no candidate could stop alone. This scans all partitions.
      *
      * @param absent the other brokers that no group can count on
      */
@@ -95,7 +95,9 @@ public final class RestartPlanner {
         return count;
     }
 
-    /** Returns how many members of a partition lag only because their broker is down, which a plan already allows for. */
+    /**
+     * Returns how many members of a partition lag only because their broker is down, which a plan already allows for.
+     */
     public static long membersDown(ClusterMetadata metadata, ReplicaId replica, IntPredicate isAlive) {
         int partition = replica.partition();
         return metadata.topic(replica.topic()).filter(topic -> topic.hasPartition(partition)).stream()
