@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The response to any bytes on a peer connection. Nothing else travels in that direction of the connection, so a
@@ -15,10 +16,18 @@ import java.util.TreeSet;
  * @param state what the sender announces about itself; opaque to the transport
  * @param direct the brokers to which the sender has a working link
  * @param offers the sender's routes to the brokers to which the receiver has no working link
- * @param vitals last in the frame, where release 2.0.0 ignores it
+ * @param vitals at the end of the frame, which release 2.0.0 ignores
+ * @param dataConnectionsMax the number of data connections that the sender accepts from one broker; 0 for release 2.0.0
  */
-record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals) {
+record Heartbeat(
+        long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals, int dataConnectionsMax) {
     static final int BYTES_MAX = 1 << 20;
+
+    /** Replaces the size of {@code direct} if the set is that of the previous heartbeat on the connection. */
+    private static final int UNCHANGED = -1;
+
+    /** The response on a data connection, which only shows that this connection works. */
+    static final Heartbeat EMPTY = new Heartbeat(0, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0);
 
     /**
      * An offer to relay frames to a broker.
@@ -35,16 +44,23 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
         }
     }
 
-    /** Returns the frame with its length prefix. */
-    ByteBuffer toFrame() {
+    /**
+     * Returns the frame with its length prefix.
+     *
+     * @param previous the last one sent on this connection; null if there is none, or if the peer runs release 2.0.0
+     */
+    @SuppressWarnings("ReferenceEquality") // An unchanged set is the same instance, which takes constant time to check.
+    ByteBuffer toFrame(@Nullable Heartbeat previous) {
+        boolean unchanged = previous != null && previous.direct == direct;
+        Set<Integer> listed = unchanged ? Set.of() : direct;
         int offerBytes = offers.stream()
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
         ByteBuffer frame = ByteBuffer.allocate(
-                24 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * direct.size() + offerBytes);
+                25 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
-        frame.putInt(direct.size());
-        direct.forEach(frame::putInt);
+        frame.putInt(unchanged ? UNCHANGED : listed.size());
+        listed.forEach(frame::putInt);
         frame.putInt(offers.size());
         for (Offer offer : offers) {
             offer.peer.write(frame);
@@ -52,29 +68,29 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
             frame.putInt(offer.relays).putLong(offer.epoch).putInt(offer.silenceMillis);
         }
         vitals.write(frame);
+        frame.put((byte) dataConnectionsMax);
         return frame.putInt(0, frame.position() - Integer.BYTES).flip();
     }
 
     /**
      * Parses a frame without its length prefix.
      *
+     * @param previous the last one received on this connection, if any
      * @throws IllegalArgumentException if the frame is not a valid heartbeat
      */
-    static Heartbeat parse(ByteBuffer frame) {
+    static Heartbeat parse(ByteBuffer frame, @Nullable Heartbeat previous) {
         try {
             long bootId = frame.getLong();
             Payload state = readState(frame);
-            Set<Integer> direct = new TreeSet<>();
-            for (int left = readCount(frame); left > 0; left--) {
-                direct.add(frame.getInt());
-            }
+            Set<Integer> direct = readDirect(frame, previous);
             List<Offer> offers = new ArrayList<>();
-            for (int left = readCount(frame); left > 0; left--) {
+            for (int left = checkCount(frame.getInt()); left > 0; left--) {
                 offers.add(new Offer(
                         PeerId.read(frame), readState(frame), frame.getInt(), frame.getLong(), frame.getInt()));
             }
-            return new Heartbeat(
-                    bootId, state, direct, offers, frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN);
+            Vitals vitals = frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN;
+            int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
+            return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax);
         } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated heartbeat", e);
         }
@@ -88,8 +104,19 @@ record Heartbeat(long bootId, Payload state, Set<Integer> direct, List<Offer> of
         return state;
     }
 
-    private static int readCount(ByteBuffer frame) {
+    private static Set<Integer> readDirect(ByteBuffer frame, @Nullable Heartbeat previous) {
         int count = frame.getInt();
+        if (count == UNCHANGED && previous != null) {
+            return previous.direct;
+        }
+        Set<Integer> direct = new TreeSet<>();
+        for (int left = checkCount(count); left > 0; left--) {
+            direct.add(frame.getInt());
+        }
+        return direct;
+    }
+
+    private static int checkCount(int count) {
         if (count < 0 || count > PeerLiveness.PEERS_MAX) {
             throw new IllegalArgumentException("A heartbeat lists " + count + " brokers");
         }

@@ -38,39 +38,58 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
 
     private final Channel channel;
     private final Handshake handshake;
+    private final OutboundLink link;
 
     private final @Nullable PeerTlsHandler tls;
     private final PeerRejections rejections;
     private final PeerMonitor monitor;
-    private final SendQueue queue = new SendQueue();
+    private final SendQueue queue;
     private final Runnable scheduleWrite = this::scheduleWrite;
     private final AtomicBoolean writeScheduled = new AtomicBoolean();
 
     /** The last heartbeat, or null until the peer has accepted the handshake. */
     private volatile @Nullable Heartbeat heartbeat;
 
+    private volatile long heardMillis;
+
     // Confined to the event loop
     private boolean handshakeSent;
-    private long heardMillis;
 
     /** @param channel a channel whose pipeline already has its {@link PeerTlsHandler}, if it uses TLS */
-    OutboundConnection(Channel channel, Handshake handshake, PeerRejections rejections, PeerMonitor monitor) {
+    OutboundConnection(
+            Channel channel,
+            Handshake handshake,
+            OutboundLink link,
+            SendBudget budget,
+            PeerRejections rejections,
+            PeerMonitor monitor) {
         this.channel = channel;
         this.handshake = handshake;
+        this.link = link;
+        this.queue = new SendQueue(budget);
         this.tls = channel.pipeline().get(PeerTlsHandler.class);
         this.rejections = rejections;
         this.monitor = monitor;
         this.heardMillis = monitor.nowMillis();
         channel.closeFuture().addListener(closed -> {
-            if (heartbeat != null) {
-                monitor.onOutboundClosed(handshake.to());
-            }
+            queue.close();
+            link.close();
         });
     }
 
-    /** Returns the bytes that wait in this group's lane. Thread-safe. */
-    long queuedBytes(GroupKey group) {
-        return queue.bytes(group);
+    /**
+     * Returns whether a group's lane is within its own limit and {@linkplain SendQueue#admits the budget}. Thread-safe.
+     */
+    boolean admits(GroupKey group, long laneBytesMax, boolean isBulk) {
+        return queue.bytes(group) <= laneBytesMax && queue.admits(group, isBulk);
+    }
+
+    /** Thread-safe. */
+    void onTick(boolean pings) {
+        queue.onTick();
+        if (pings) {
+            ping();
+        }
     }
 
     /** Queues a frame in this group's lane. The heap buffers are read later. Thread-safe. */
@@ -135,11 +154,11 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         try {
-            if (handshakeSent && isOpen()) {
-                Heartbeat received = Heartbeat.parse(((ByteBuf) message).nioBuffer());
-                heartbeat = received;
+            if (handshakeSent && channel.isOpen()) {
+                Heartbeat received = Heartbeat.parse(((ByteBuf) message).nioBuffer(), heartbeat);
                 heardMillis = monitor.nowMillis();
-                monitor.onHeartbeat(handshake.to(), received);
+                heartbeat = received;
+                link.onHeartbeat(handshake.kind(), received);
             }
         } finally {
             ReferenceCountUtil.release(message);
@@ -160,8 +179,8 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /** Sends an empty frame, unless other frames are waiting. Any bytes make the peer respond. */
-    void ping() {
-        if (isEstablished() && queue.bytes() == 0) {
+    private void ping() {
+        if (isAccepted() && queue.bytes() == 0) {
             send(ReservedAddresses.ACTORS, List.of());
         } else {
             scheduleWrite(); // The batch that queued the frames may be held up by a slow actor.
@@ -173,22 +192,12 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
         return heardMillis;
     }
 
-    boolean leadsToOtherRunThan(PeerId peer) {
-        Heartbeat last = heartbeat;
-        return last != null && last.bootId() != peer.bootId();
-    }
-
-    boolean isEstablished() {
-        return heartbeat != null && channel.isOpen();
-    }
-
-    boolean isOpen() {
-        return channel.isOpen();
+    boolean isAccepted() {
+        return heartbeat != null;
     }
 
     /** Thread-safe. */
     void close() {
-
         if (channel.isOpen()) {
             var unused = channel.close();
         }

@@ -32,9 +32,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -50,8 +52,9 @@ public final class PeerConnections implements PeerTransport, Closeable {
     /** A broker is forgotten if it has been neither alive nor added again for this long. */
     private static final long FORGET_AFTER_MILLIS = 600_000;
 
-    private static final int TICKS_PER_TIMEOUT = 20;
+    static final int TICKS_PER_TIMEOUT = 20;
     private static final int TICKS_PER_PING = 2;
+    private static final int TICKS_PER_DATA_PING = 4;
 
     /** How long a silent connection stays open after the timeout. A new one avoids TCP's long retransmission delays. */
     private static final long RECONNECT_AFTER_MILLIS = 3_000;
@@ -81,25 +84,33 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     /**
-     * Limits on memory and connections.
+     * Limits on memory, threads and connections.
      *
      * @param frameBytesMax the largest frame accepted
      * @param queueBytesMax the limit for each lane of a {@link SendQueue}; further frames are dropped
+     * @param sendBytesMax the {@link SendBudget} for all lanes together
      * @param receiveBytesMax the limit for partly received frames, and separately for frames that wait for a member
      * @param receiveTimeout the time to complete a handshake or a partly received frame
      * @param handshakesMax the limit for inbound connections that have not completed the handshake
+     * @param threads the number of event loops
      */
     public record Limits(
-            int frameBytesMax, long queueBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax) {
+            int frameBytesMax,
+            long queueBytesMax,
+            long sendBytesMax,
+            long receiveBytesMax,
+            Duration receiveTimeout,
+            int handshakesMax,
+            int threads) {
         int handshakesPerAddressMax() {
             return Math.max(1, handshakesMax / 2);
         }
     }
 
-    /** A broker to connect to. The fields that are not volatile are confined to the outbound loop. */
+    /** A broker to connect to. The fields that are not volatile are confined to the control loop. */
     private static final class Peer {
         final InetSocketAddress address;
-        volatile @Nullable OutboundConnection connection;
+        volatile @Nullable OutboundLink link;
         volatile long knownMillis;
         long nextAttemptMillis;
         boolean resolving;
@@ -109,7 +120,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         }
 
         void disconnect() {
-            OutboundConnection open = connection;
+            OutboundLink open = link;
             if (open != null) {
                 open.close();
             }
@@ -119,8 +130,16 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private final Settings settings;
 
     private final EventLoopGroup loops;
-    private final EventLoop inboundLoop;
-    private final EventLoop outboundLoop;
+    private final List<EventLoop> outboundLoops;
+
+    /** Counted separately, so that the busy connections are spread evenly over the loops. */
+    private final AtomicInteger dataConnectionsOpened = new AtomicInteger();
+
+    private final AtomicInteger mainConnectionsOpened = new AtomicInteger();
+
+    /** The one of the loops that also accepts connections, runs the tick and publishes the routes. */
+    private final EventLoop controlLoop;
+
     private final ExecutorService inboundHandshakes;
     /** Separate from the inbound ones, so that a flood of connections does not delay this broker's own. */
     private final ExecutorService outboundHandshakes;
@@ -129,6 +148,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private final LongAdder framesSent = new LongAdder();
     private final LongAdder framesDropped = new LongAdder();
     private final PeerRejections rejections = new PeerRejections();
+    private final SendBudget sendBudget;
     private final ReceiveMemoryPool receiveMemory;
     private final ReceiverRegistry receivers;
     private final PeerListener listener;
@@ -153,21 +173,22 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private PeerConnections(Settings settings) throws IOException {
         this.settings = settings;
 
-        // With few cores, a second thread adds context switches but no parallelism.
-        this.loops = EventLoops.create("replication", Runtime.getRuntime().availableProcessors() > 2 ? 2 : 1);
-        this.inboundLoop = loops.next();
-        this.outboundLoop = loops.next();
+        this.loops = EventLoops.create("replication", settings.limits().threads());
+        this.outboundLoops =
+                Stream.generate(loops::next).limit(settings.limits().threads()).toList();
+        this.controlLoop = outboundLoops.get(0);
         this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
                 "replication-tls-in", settings.limits().handshakesMax());
         this.outboundHandshakes = PeerTlsHandler.newHandshakeExecutor("replication-tls-out", OUTBOUND_HANDSHAKES_MAX);
+        this.sendBudget = new SendBudget(settings.limits().sendBytesMax());
         this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
         this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
-        this.monitor = new PeerMonitor(settings, outboundLoop, receivers);
+        this.monitor = new PeerMonitor(settings, controlLoop, receivers);
         this.listener =
                 new PeerListener(settings, new Inbound(), receiveMemory, monitor, rejections, inboundHandshakes);
-        monitor.subscribe(routes -> EventLoops.submit(inboundLoop, listener::pushHeartbeats));
+        monitor.subscribe(routes -> listener.pushHeartbeats());
         ChannelFuture bound = new ServerBootstrap()
-                .group(inboundLoop)
+                .group(controlLoop, loops)
                 .channel(NioServerSocketChannel.class)
                 .handler(new AcceptErrorHandler(Backoff.UNAVAILABLE.delayMillis()))
                 .childHandler(listener)
@@ -178,13 +199,17 @@ public final class PeerConnections implements PeerTransport, Closeable {
             throw bound.cause() instanceof IOException cause ? cause : new IOException(bound.cause());
         }
         this.port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
-        var unused = outboundLoop.scheduleWithFixedDelay(
+        var unused = controlLoop.scheduleWithFixedDelay(
                 this::checkConnections, 0, settings.tick().toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Returns the port that peers connect to. */
     public int port() {
         return port;
+    }
+
+    int threads() {
+        return outboundLoops.size();
     }
 
     public PeerId self() {
@@ -204,7 +229,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     /** Sets the {@link PeerRoute#state} that the other brokers see for this one. It may have up to 512 bytes. */
     public void announce(Payload state) {
         monitor.setState(state);
-        EventLoops.submit(inboundLoop, listener::pushHeartbeats);
+        listener.pushHeartbeats();
     }
 
     /** Sets what the next heartbeats report about this broker's progress. While it is withdrawn, it has no routes. */
@@ -288,11 +313,11 @@ public final class PeerConnections implements PeerTransport, Closeable {
         FrameHeader header = new FrameHeader(self().brokerId(), brokerId, 0, group);
         PeerRoute route = routes().get(brokerId);
         boolean reachesStaleBroker = route == null && group.isMetadata() && monitor.carriesMetadata(brokerId);
-        return sendOn(reachesStaleBroker ? connectionTo(brokerId) : connectionOf(route), header, message);
+        return sendOn(reachesStaleBroker ? connectionTo(brokerId, group) : connectionOf(route, group), header, message);
     }
 
     boolean send(@Nullable PeerRoute route, FrameHeader header, List<ByteBuffer> message) {
-        return sendOn(connectionOf(route), header, message);
+        return sendOn(connectionOf(route, header.group()), header, message);
     }
 
     private boolean sendOn(@Nullable OutboundConnection connection, FrameHeader header, List<ByteBuffer> message) {
@@ -301,7 +326,9 @@ public final class PeerConnections implements PeerTransport, Closeable {
         }
         // Relayed frames must not displace this broker's own, so they get only half of a lane.
         long bytesMax = settings.limits().queueBytesMax() / (header.relays() > 0 ? 2 : 1);
-        if (connection.queuedBytes(header.group()) > bytesMax) {
+        boolean isBulk = header.group().id() > 0
+                || (header.relays() > 0 && !header.group().isMetadata());
+        if (!connection.admits(header.group(), bytesMax, isBulk)) {
             framesDropped.increment();
             return false;
         }
@@ -310,20 +337,27 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return true;
     }
 
-    /** Returns the bytes that wait in a group's lane on the route to a broker. */
-    long queuedBytes(int brokerId, GroupKey group) {
-        OutboundConnection connection = connectionOf(routes().get(brokerId));
-        return connection == null ? 0 : connection.queuedBytes(group);
+    /**
+     * Returns whether a large message should wait, because of its lane on the route to a broker or because of the
+     * budget.
+     */
+    boolean isCongested(int brokerId, GroupKey group, long laneBytesMax) {
+        OutboundConnection connection = connectionOf(routes().get(brokerId), group);
+        return connection != null && !connection.admits(group, laneBytesMax, true);
     }
 
-    private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route) {
-        return route == null ? null : connectionTo(route.via());
+    long sendBufferBytes() {
+        return sendBudget.bytes();
     }
 
-    private @Nullable OutboundConnection connectionTo(int brokerId) {
+    private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route, GroupKey group) {
+        return route == null ? null : connectionTo(route.via(), group);
+    }
+
+    private @Nullable OutboundConnection connectionTo(int brokerId, GroupKey group) {
         Peer next = peers.get(brokerId);
-        OutboundConnection connection = next == null ? null : next.connection;
-        return connection != null && connection.isEstablished() ? connection : null;
+        OutboundLink link = next == null ? null : next.link;
+        return link == null ? null : link.connectionFor(group);
     }
 
     @Override
@@ -334,14 +368,14 @@ public final class PeerConnections implements PeerTransport, Closeable {
         resolver.shutdownNow();
     }
 
-    // Inbound loop
+    // Any event loop
 
     private final class Inbound implements PeerListener.Owner {
         @Override
         public boolean admit(PeerId peer) {
             boolean admitted = addPeer(peer);
             if (admitted) {
-                EventLoops.submit(outboundLoop, () -> connectBack(peer));
+                EventLoops.submit(controlLoop, () -> connectBack(peer));
             }
             return admitted;
         }
@@ -366,14 +400,14 @@ public final class PeerConnections implements PeerTransport, Closeable {
         }
     }
 
-    // Outbound loop
+    // Control loop
 
     private void connectBack(PeerId id) {
         Peer peer = peers.get(id.brokerId());
         if (peer != null) {
-            OutboundConnection connection = peer.connection;
-            if (connection != null && connection.leadsToOtherRunThan(id)) {
-                connection.close();
+            OutboundLink link = peer.link;
+            if (link != null && link.leadsToOtherRunThan(id)) {
+                link.close();
             }
             peer.nextAttemptMillis = 0;
             checkConnection(id.brokerId(), peer);
@@ -383,9 +417,13 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private void checkConnections() {
         try {
             ticks++;
-            routes().values().forEach(route -> addPeer(route.peer()));
+            for (PeerRoute route : routes().values()) {
+                if (!route.isDirect()) {
+                    addPeer(route.peer());
+                }
+            }
             if (ticks % TICKS_PER_TIMEOUT == 0) {
-                monitor.linkedPeers().keySet().forEach(this::addPeer); // They have no route during a withdrawal.
+                monitor.linkedPeers().keySet().forEach(this::addPeer);
             }
             peers.forEach(this::checkConnection);
             monitor.onTick(peers.keySet());
@@ -396,17 +434,18 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     private void checkConnection(int brokerId, Peer peer) {
         long now = monitor.nowMillis();
-        OutboundConnection connection = peer.connection;
+        OutboundLink link = peer.link;
         if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
             peer.disconnect();
-            EventLoops.submit(inboundLoop, () -> listener.disconnect(brokerId));
-        } else if (connection == null || !connection.isOpen()) {
-            peer.connection = null; // releases the queued frames
+            listener.disconnect(brokerId);
+        } else if (link == null || !link.isOpen()) {
+            peer.link = null; // releases the queued frames
             resolveAndConnect(brokerId, peer, now);
-        } else if (now - connection.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS) {
-            connection.close();
-        } else if (ticks % TICKS_PER_PING == 0) {
-            connection.ping();
+        } else if (now - link.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS
+                || link.dataSilenceMillis() > settings.timeout().toMillis()) {
+            link.close();
+        } else {
+            link.onTick(ticks % TICKS_PER_PING == 0, ticks % TICKS_PER_DATA_PING == 0);
         }
     }
 
@@ -418,31 +457,46 @@ public final class PeerConnections implements PeerTransport, Closeable {
             peer.resolving = true;
             resolver.execute(() -> {
                 var address = new InetSocketAddress(peer.address.getHostString(), peer.address.getPort());
-                EventLoops.submit(
-                        outboundLoop, () -> connect(peer, address, new Handshake(clusterId, self(), brokerId)));
+                EventLoops.submit(controlLoop, () -> openLink(brokerId, peer, address, clusterId));
             });
         }
     }
 
     @SuppressWarnings("ReferenceEquality")
-    private void connect(Peer peer, InetSocketAddress address, Handshake handshake) {
+    private void openLink(int brokerId, Peer peer, InetSocketAddress address, String clusterId) {
         peer.resolving = false;
-        if (peers.get(handshake.to()) != peer) { // replaced during address resolution
+        if (peers.get(brokerId) != peer) { // replaced during address resolution
             return;
         }
-        Channel channel;
+        // A starting broker may know only one of its peers yet.
+        int loopsPerPeer = Math.round((float) threads() / Math.max(2, peers.size()));
+        OutboundLink link = new OutboundLink(
+                brokerId,
+                loopsPerPeer > 1 ? loopsPerPeer : 0,
+                monitor,
+                (owner, kind) -> connect(peer, address, new Handshake(clusterId, self(), brokerId, kind), owner));
         try {
-            channel = new NioSocketChannel();
+            link.connect(Handshake.Kind.MAIN);
         } catch (ChannelException e) {
             LOG.debug("Cannot open a socket for {}", address, e);
             return;
         }
+        peer.link = link;
+        if (peers.get(brokerId) != peer) { // removed by another thread, which may have missed this link
+            link.close();
+        }
+    }
+
+    /** Starts to open one connection of a link. Thread-safe. */
+    private OutboundConnection connect(Peer peer, InetSocketAddress address, Handshake handshake, OutboundLink link) {
+        Channel channel = new NioSocketChannel();
         EventLoops.configure(channel);
         settings.tls().ifPresent(tls -> {
             SSLEngine engine = tls.newClientEngine(peer.address.getHostString(), peer.address.getPort());
             channel.pipeline().addLast(new PeerTlsHandler(tls, engine, channel, outboundHandshakes));
         });
-        OutboundConnection connection = new OutboundConnection(channel, handshake, rejections, monitor);
+        OutboundConnection connection =
+                new OutboundConnection(channel, handshake, link, sendBudget, rejections, monitor);
         channel.pipeline()
                 .addLast(
                         new LengthFieldBasedFrameDecoder(Heartbeat.BYTES_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
@@ -450,17 +504,16 @@ public final class PeerConnections implements PeerTransport, Closeable {
         InetSocketAddress local = settings.outboundHost()
                 .map(host -> new InetSocketAddress(host, 0))
                 .orElse(null);
-        outboundLoop.register(channel).addListener(registered -> channel.connect(address, local)
-                .addListener(connected -> {
+        AtomicInteger opened = handshake.kind() == Handshake.Kind.DATA ? dataConnectionsOpened : mainConnectionsOpened;
+        EventLoop loop = outboundLoops.get(Math.floorMod(opened.getAndIncrement(), threads()));
+        loop.register(channel)
+                .addListener(registered -> channel.connect(address, local).addListener(connected -> {
                     if (!connected.isSuccess()) {
                         LOG.debug("Cannot connect to {}", address, connected.cause());
                         connection.close();
                     }
                 }));
-        peer.connection = connection;
-        if (peers.get(handshake.to()) != peer) { // removed by another thread, which may have missed this connection
-            connection.close();
-        }
+        return connection;
     }
 
     /** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */

@@ -29,6 +29,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -52,9 +53,6 @@ public final class PeerMessaging extends ActorRefResolver {
     private final Map<String, BiConsumer<String, Object>> services = new ConcurrentHashMap<>();
     private final List<IntConsumer> lossListeners = new CopyOnWriteArrayList<>();
 
-    /** The highest epoch received, by the sender's boot id. Confined to the inbox actor. */
-    private final Map<Long, Long> epochs = new HashMap<>();
-
     private final RateLimitedLog log = new RateLimitedLog(LoggerFactory.getLogger(PeerMessaging.class));
 
     private PeerMessaging(PeerConnections connections, ActorSystem<?> system) {
@@ -73,22 +71,31 @@ public final class PeerMessaging extends ActorRefResolver {
         return (PeerMessaging) ActorRefResolver.get(system);
     }
 
-    /** Starts to receive messages. Call it once. */
-    public void start() {
+    private ActorRef<InboundFrame> spawnInbox(int index) {
+        Map<Long, Long> epochs = new HashMap<>();
         Behavior<InboundFrame> behavior = Behaviors.receiveMessage(frame -> {
             frame.release();
             try {
-                receive(frame.brokerId(), frame.bytes());
+                receive(frame.brokerId(), frame.bytes(), epochs);
             } catch (Exception e) { // Akka's serializers throw checked exceptions without declaring them.
                 connections.rejections().onInvalidMessage("broker " + frame.brokerId(), e.toString());
             }
             return Behaviors.same();
         });
-        ActorRef<InboundFrame> inbox = system.systemActorOf(behavior, "peer-inbox", Props.empty());
+        return system.systemActorOf(behavior, "peer-inbox-" + index, Props.empty());
+    }
+
+    /**
+     * Starts to receive messages. Those of different brokers are deserialized and delivered in parallel. Call it once.
+     */
+    public void start() {
+        List<ActorRef<InboundFrame>> inboxes = IntStream.range(0, connections.threads())
+                .mapToObj(this::spawnInbox)
+                .toList();
         connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
             @Override
             public void onFrame(InboundFrame frame) {
-                inbox.tell(frame);
+                inboxes.get(Math.floorMod(frame.brokerId(), inboxes.size())).tell(frame);
             }
 
             @Override
@@ -137,13 +144,15 @@ public final class PeerMessaging extends ActorRefResolver {
     /**
      * Sends a message of about {@code bytes} bytes to a local or remote actor.
      *
-     * @return false if the message was not sent because {@link #WINDOW_BYTES} are waiting for the actor's broker
+     * @return false if the message was not sent because {@link #WINDOW_BYTES} are waiting for the actor's broker, or
+     *     the memory for all send queues is short
      */
     public static <T> boolean tryTell(ActorRef<T> to, T message, int bytes) {
         if (bytes > SMALL_MESSAGE_BYTES
                 && to instanceof PeerRef<T> remote
-                && remote.messaging().connections.queuedBytes(remote.brokerId(), ReservedAddresses.ACTORS)
-                        >= WINDOW_BYTES) {
+                && remote.messaging()
+                        .connections
+                        .isCongested(remote.brokerId(), ReservedAddresses.ACTORS, WINDOW_BYTES)) {
             return false;
         }
         to.tell(message);
@@ -198,11 +207,12 @@ public final class PeerMessaging extends ActorRefResolver {
                 frame);
     }
 
-    private void receive(int from, ByteBuffer frame) throws NotSerializableException {
+    /** @param epochs the highest epoch that this inbox has received, by the sender's boot id */
+    private void receive(int from, ByteBuffer frame, Map<Long, Long> epochs) throws NotSerializableException {
         long bootId = frame.getLong();
         long epoch = frame.getLong();
         if (frame.getLong() != connections.self().bootId()
-                || !isCurrent(from, bootId, epoch)
+                || !isCurrent(from, bootId, epoch, epochs)
                 || !frame.hasRemaining()) {
             return;
         }
@@ -221,7 +231,7 @@ public final class PeerMessaging extends ActorRefResolver {
         }
     }
 
-    private boolean isCurrent(int from, long bootId, long epoch) {
+    private boolean isCurrent(int from, long bootId, long epoch, Map<Long, Long> epochs) {
         Long known = epochs.get(bootId);
         if (known != null && epoch <= known) {
             return epoch == known;

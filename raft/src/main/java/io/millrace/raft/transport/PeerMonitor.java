@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,7 +25,7 @@ final class PeerMonitor {
     private final EventLoop loop;
     private final ReceiverRegistry receivers;
     private final List<Consumer<Map<Integer, PeerRoute>>> subscribers = new ArrayList<>();
-    private final AtomicBoolean updateScheduled = new AtomicBoolean();
+    private boolean updateScheduled;
     private volatile Map<Integer, PeerRoute> routes = Map.of();
     private volatile Payload state = Payload.EMPTY;
 
@@ -96,21 +96,30 @@ final class PeerMonitor {
 
     /** Applies the timeouts, and forgets all but the known brokers. */
     synchronized void onTick(Set<Integer> known) {
-        liveness.retain(known);
+        liveness.onTick(known, clock.millis());
         scheduleUpdate();
     }
 
     private void scheduleUpdate() {
-        if (updateScheduled.compareAndSet(false, true)) {
-            EventLoops.submit(loop, this::update);
+        if (!updateScheduled) {
+            liveness.updateDelayMillis(clock.millis()).ifPresent(delayMillis -> {
+                updateScheduled = true;
+                EventLoops.submit(
+                        loop,
+                        delayMillis == 0
+                                ? this::update
+                                : () -> {
+                                    var unused = loop.schedule(this::update, delayMillis, TimeUnit.MILLISECONDS);
+                                });
+            });
         }
     }
 
     private void update() {
-        updateScheduled.set(false);
         Map<Integer, PeerRoute> before = routes;
         Map<Integer, PeerRoute> after;
         synchronized (this) {
+            updateScheduled = false;
             after = liveness.update(clock.millis());
         }
         if (after.equals(before) || loop.isShuttingDown()) {

@@ -2,17 +2,21 @@ package io.millrace.raft.transport;
 
 import io.millrace.common.net.RunningClock;
 import io.millrace.raft.model.Payload;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Brokers that run {@link PeerLiveness} on virtual time, with the connection handling of {@link PeerConnections}. A cut
@@ -22,7 +26,7 @@ final class SimulatedPeers {
     static final int TIMEOUT_MILLIS = 2_000;
     static final int TICK_MILLIS = TIMEOUT_MILLIS / 20;
     static final int DELAY_MILLIS_MAX = 30;
-    private static final int STEP_MILLIS = 10;
+    static final int STEP_MILLIS = 10;
 
     final Random random;
     final List<Broker> brokers = new ArrayList<>();
@@ -30,11 +34,13 @@ final class SimulatedPeers {
     final boolean[][] cut;
 
     private final List<Connection> connections = new ArrayList<>();
+    private final Set<Integer> ids = new HashSet<>();
     private long nowMillis;
 
     SimulatedPeers(int size, long seed) {
         random = new Random(new SplittableRandom(seed).nextLong());
         cut = new boolean[size][size];
+        IntStream.range(0, size).forEach(ids::add);
         IntStream.range(0, size).forEach(id -> brokers.add(new Broker(id)));
     }
 
@@ -64,8 +70,9 @@ final class SimulatedPeers {
         final PeerId self;
         Map<Integer, PeerRoute> routes = Map.of();
         boolean paused;
+        long heartbeatBytes;
 
-        private final PeerLiveness liveness;
+        final PeerLiveness liveness;
         private final RunningClock clock =
                 new RunningClock(() -> nowMillis * 1_000_000, Duration.ofMillis(2L * TICK_MILLIS));
         private final Map<Integer, Connection> inbound = new TreeMap<>();
@@ -73,7 +80,6 @@ final class SimulatedPeers {
         private boolean crashed;
         private long nextTickMillis = nowMillis + random.nextInt(2 * TICK_MILLIS);
         private int ticks;
-        private boolean updateScheduled;
 
         private Broker(int id) {
             this.id = id;
@@ -103,10 +109,9 @@ final class SimulatedPeers {
                 nextTickMillis = nowMillis + TICK_MILLIS;
                 ticks++;
                 brokers.stream().filter(other -> other.id != id).forEach(this::checkConnection);
-                updateScheduled = true;
+                liveness.onTick(ids, clock.millis());
             }
-            if (updateScheduled) {
-                updateScheduled = false;
+            if (liveness.updateDelayMillis(clock.millis()).orElse(-1) == 0) {
                 update();
             }
         }
@@ -153,6 +158,11 @@ final class SimulatedPeers {
         final Broker to;
         final Queue<Packet> forward = new ArrayDeque<>();
         final Queue<Packet> backward = new ArrayDeque<>();
+
+        @Nullable Heartbeat sent;
+
+        @Nullable Heartbeat received;
+
         boolean established;
         long heardMillis;
         long responseMillis = -TICK_MILLIS;
@@ -174,7 +184,6 @@ final class SimulatedPeers {
                     && receiver.isRunning()
                     && !cut[sender.id][receiver.id]) {
                 packets.remove().onArrival.run();
-                receiver.updateScheduled = true;
             }
         }
 
@@ -201,11 +210,15 @@ final class SimulatedPeers {
 
         void sendHeartbeat() {
             Heartbeat heartbeat = to.liveness.heartbeatFor(from.id, Payload.EMPTY, to.clock.millis());
+            ByteBuffer frame = heartbeat.toFrame(sent);
+            sent = heartbeat;
             send(backward, () -> {
                 if (equals(from.outbound.get(to.id))) {
                     established = true;
                     heardMillis = from.clock.millis();
-                    from.liveness.onHeartbeat(to.id, heartbeat, heardMillis);
+                    from.heartbeatBytes += frame.remaining();
+                    received = Heartbeat.parse(frame.position(Integer.BYTES), received);
+                    from.liveness.onHeartbeat(to.id, received, heardMillis);
                 }
             });
         }

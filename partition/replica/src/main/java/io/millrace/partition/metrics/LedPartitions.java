@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
+import java.util.function.ToLongFunction;
 
 /** The partitions that this broker leads, with their load meters. Thread-safe. */
 public final class LedPartitions {
@@ -26,7 +27,10 @@ public final class LedPartitions {
         meters.forEach(action);
     }
 
-    public boolean hasLaggingMembers() {
-        return meters.values().stream().anyMatch(meter -> meter.laggingMembers() > 0);
+    /** Returns whether a partition has more lagging members than the caller expects. */
+    public boolean hasLaggingMembers(ToLongFunction<ReplicaId> expected) {
+        return meters.entrySet().stream()
+                .anyMatch(led -> led.getValue().laggingMembers() > 0
+                        && led.getValue().laggingMembers() > expected.applyAsLong(led.getKey()));
     }
 }

@@ -6,6 +6,8 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.TimerScheduler;
+import akka.cluster.ClusterEvent;
 import io.millrace.common.net.RunningClock;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.ControllerSingleton;
@@ -14,8 +16,6 @@ import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.controller.metadata.MetadataQuorum;
-import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.cluster.membership.MemberState.Phase;
@@ -28,7 +28,6 @@ import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.raft.transport.PeerRoute;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -41,9 +40,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,10 +53,12 @@ public final class MembershipManager {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipManager.class);
     private static final String CONTROLLER = "controller";
     private static final Duration STEP_INTERVAL = Duration.ofMillis(100);
-    private static final long SYNC_CHECK_MILLIS = 1_000;
+    private static final Duration IDLE_STEP_INTERVAL = Duration.ofSeconds(2);
 
-    /** A Raft group with fewer voters loses its majority when one of them restarts. */
-    private static final int REDUNDANT_VOTERS_MIN = 3;
+    /** How long the steps stay frequent after a change, so that this broker passes it on to the other members. */
+    private static final long LINGER_MILLIS = 3_000;
+
+    private static final long SYNC_CHECK_MILLIS = 1_000;
 
     /** What the manager reports to the broker. */
     public enum Event {
@@ -72,7 +71,7 @@ public final class MembershipManager {
     /**
      * The parts of the broker that the manager uses. All are thread-safe.
      *
-     * @param isInSync whether the local replicas work, and the followers of the local leaders keep up
+     * @param isInSync whether the local replicas work, and the live followers of the local leaders keep up
      * @param proposer sends a proposal to the local metadata replica
      * @param shardRunning completes when the shard for this broker's replicas has started
      */
@@ -88,7 +87,9 @@ public final class MembershipManager {
             Behavior<ControllerCommand> controller) {}
 
     private enum Step {
-        INSTANCE
+        TICK,
+        INPUT_CHANGED,
+        AKKA_CHANGED
     }
 
     private final ActorContext<Step> context;
@@ -109,6 +110,8 @@ public final class MembershipManager {
     private long nextJoinMillis;
     private long nextSyncCheckMillis;
     private boolean inSync;
+    private long busyUntilMillis;
+    private boolean busy = true;
 
     /** Creates the behavior. Spawn it under the same path on every broker, once the metadata has caught up. */
     public static Behavior<?> create(
@@ -116,12 +119,14 @@ public final class MembershipManager {
         return Behaviors.<Step>setup(context -> Behaviors.withTimers(timers -> {
             MembershipManager manager = new MembershipManager(context, settings, policy, services, listener);
             ActorRef<Step> self = context.getSelf();
-            timers.startTimerWithFixedDelay(Step.INSTANCE, STEP_INTERVAL);
-            context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INSTANCE);
-            services.peers.subscribe(routes -> self.tell(Step.INSTANCE));
-            services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INSTANCE));
+            timers.startTimerWithFixedDelay(Step.TICK, STEP_INTERVAL);
+            manager.akka.subscribe(
+                    context.messageAdapter(ClusterEvent.ClusterDomainEvent.class, event -> Step.AKKA_CHANGED));
+            context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INPUT_CHANGED);
+            services.peers.subscribe(routes -> self.tell(Step.INPUT_CHANGED));
+            services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INPUT_CHANGED));
             return Behaviors.supervise(Behaviors.<Step>receiveMessage(step -> {
-                        manager.step();
+                        manager.step(step, timers);
                         return Behaviors.same();
                     }))
                     .onFailure(SupervisorStrategy.resume());
@@ -149,7 +154,7 @@ public final class MembershipManager {
                 .ifPresent(controller -> controller.tell(command)));
     }
 
-    private void step() {
+    private void step(Step cause, TimerScheduler<Step> timers) {
         long nowMillis = clock.millis();
         Map<Integer, PeerRoute> routes = services.peers.routes();
         Phase akkaPhase = akka.phase();
@@ -177,6 +182,20 @@ public final class MembershipManager {
         if (plan.restart()) {
             listener.accept(Event.REJOIN);
         }
+        if (cause == Step.AKKA_CHANGED || !rules.isIdle(seen) || !akka.isIdle()) {
+            busyUntilMillis = nowMillis + LINGER_MILLIS;
+        }
+        pace(cause, nowMillis < busyUntilMillis, timers);
+    }
+
+    private void pace(Step cause, boolean isBusy, TimerScheduler<Step> timers) {
+        if (isBusy && (cause == Step.TICK || !busy)) {
+            akka.tick();
+        }
+        if (isBusy != busy) {
+            busy = isBusy;
+            timers.startTimerWithFixedDelay(Step.TICK, busy ? STEP_INTERVAL : IDLE_STEP_INTERVAL);
+        }
     }
 
     private MembershipRules.Observation observe(Map<Integer, PeerRoute> routes, MemberState own) {
@@ -190,7 +209,7 @@ public final class MembershipManager {
                 metadata.members(),
                 metadata.quorum().voters(),
                 metadata.brokers().keySet(),
-                () -> isRedundant(metadata, self.brokerId()));
+                (candidates, absent) -> RestartPlanner.restartable(metadata, candidates, absent));
         return new MembershipRules.Observation(known, live, akka.refresh(), akka.quarantined());
     }
 
@@ -203,7 +222,8 @@ public final class MembershipManager {
                 services.proxy.needsController(),
                 settled,
                 !services.hasStore,
-                true);
+                true,
+                isShuttingDown() ? MemberState.Restart.IMMINENT : rules.restart());
     }
 
     /** Only a detached broker reads the result, so the partitions are not scanned while there is none. */
@@ -218,27 +238,11 @@ public final class MembershipManager {
         }
         return inSync
                 && routes.values().stream().allMatch(route -> route.isDirect() && !route.suspected())
-                && CoordinatedShutdown.get(context.getSystem())
-                        .getShutdownReason()
-                        .isEmpty();
+                && !isShuttingDown();
     }
 
-    static boolean isRedundant(ClusterMetadata metadata, int brokerId) {
-        Predicate<Collection<Integer>> survives =
-                voters -> voters.size() >= REDUNDANT_VOTERS_MIN || !voters.contains(brokerId);
-        MetadataQuorum quorum = metadata.quorum();
-        return survives.test(quorum.voters())
-                && quorum.recovering().isEmpty()
-                && metadata.brokers().keySet().containsAll(quorum.voters())
-                && metadata.topics().values().stream().allMatch(topic -> IntStream.range(0, topic.partitionCount())
-                        .allMatch(partition -> survives.test(topic.replicas(partition))
-                                && survives.test(topic.targetReplicas(partition))
-                                && (!topic.hasReplicaOn(brokerId, partition)
-                                        || TopicSettings.of(topic.settings())
-                                                .validateReplicationFactor(topic.replicas(partition)
-                                                                .size()
-                                                        - 1)
-                                                .isEmpty())));
+    private boolean isShuttingDown() {
+        return CoordinatedShutdown.get(context.getSystem()).getShutdownReason().isPresent();
     }
 
     private void updateSingleton(Phase akkaPhase) {
@@ -248,7 +252,7 @@ public final class MembershipManager {
         } else if (singleton.isEmpty() && akkaPhase == Phase.UP) {
             ActorRef<Step> manager = context.getSelf();
             Behavior<ControllerCommand> controller = Behaviors.setup(started -> {
-                manager.tell(Step.INSTANCE); // releases the requests that wait in the proxy
+                manager.tell(Step.INPUT_CHANGED); // releases the requests that wait in the proxy
                 return services.controller;
             });
             singleton = Optional.of(new ControllerSingleton(context, rules.generation(), controller));
