@@ -16,7 +16,7 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.DecisionLog;
 import io.millrace.controller.api.Grant;
-import io.millrace.controller.balance.BalancerInput;
+import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.config.BrokerConfiguration;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.leaders.LeaderBalanceManager;
@@ -35,6 +35,7 @@ import io.millrace.controller.reassignment.AutoChangeScheduler;
 import io.millrace.controller.reassignment.ReplicaBalanceManager;
 import io.millrace.partition.routing.PeerRouter;
 import java.time.Clock;
+import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BiPredicate;
@@ -164,12 +165,13 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         this.decisions = new ControllerDecisions(settings.partitionsPerTopicMax(), UUID::randomUUID, configuration);
         this.decisionLog = new DecisionLog(settings.decisionLogSize());
         this.leaders = new LeaderBalanceManager(
-                context,
-                replicas,
+                LeaderTransferActor.starter(
+                        context,
+                        replicas,
+                        context.messageAdapter(LeaderTransferActor.Result.class, LeaderTransferEnded::new)),
                 () -> configuration.controller().leaderBalance(),
                 monotonicMillis,
-                this::logDecision,
-                context.messageAdapter(LeaderTransferActor.Result.class, LeaderTransferEnded::new));
+                this::logDecision);
         this.replicaBalance = new ReplicaBalanceManager(reassignmentSettings);
         this.proposer =
                 new MetadataProposer(replica, context.messageAdapter(ProposalOutcome.class, OutcomeArrived::new));
@@ -185,8 +187,8 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 clock,
                 new EpochListener());
         this.requests = new RequestQueue(timers, settings, proposer::nextId, this::logReply);
-        this.autoChanges =
-                new AutoChangeScheduler(reassignmentSettings, replicaBalance, proposer::propose, monotonicMillis);
+        this.autoChanges = new AutoChangeScheduler(
+                reassignmentSettings, replicaBalance, leaders.load(), proposer::propose, monotonicMillis);
         this.metadataSubscriber = context.messageAdapter(MetadataView.State.class, state -> MetadataChanged.INSTANCE);
         view.subscribe(metadataSubscriber);
         timers.startTimerWithFixedDelay(Tick.CHECK, settings.reassignments().checkInterval());
@@ -203,6 +205,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 .onMessage(ControllerCommand.Request.class, this::onRequest)
                 .onMessage(ControllerCommand.FindRequest.class, this::onFindRequest)
                 .onMessage(ControllerCommand.ReportLoad.class, this::onLoadReported)
+                .onMessage(ControllerCommand.UpdateLoad.class, this::onLoadUpdated)
                 .onMessage(ControllerCommand.TransferLeader.class, this::onTransferLeader)
                 .onMessage(ControllerCommand.RebalanceLeaders.class, this::onRebalanceLeaders)
                 .onMessage(LeaderTransferEnded.class, this::onLeaderTransferEnded)
@@ -467,7 +470,14 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     }
 
     private Behavior<ControllerCommand> onLoadReported(ControllerCommand.ReportLoad report) {
-        leaders.onLoadReport(report.load());
+        leaders.onLoadUpdate(new LoadUpdate(0, true, report.load(), List.of()));
+        return this;
+    }
+
+    private Behavior<ControllerCommand> onLoadUpdated(ControllerCommand.UpdateLoad report) {
+        if (!leaders.onLoadUpdate(report.update())) {
+            report.replyTo().tell(new ControllerReply.Rejected("an earlier load update is missing"));
+        }
         return this;
     }
 
@@ -510,13 +520,13 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     }
 
     private ReplicaWeights weights(ClusterMetadata metadata, LiveBrokers live) {
-        return ReplicaWeights.of(leaders.balancerInput(metadata, live));
+        return leaders.weights(metadata, live);
     }
 
     // Status
 
     private Behavior<ControllerCommand> onDescribe(ControllerCommand.DescribeController request) {
-        BalancerInput load = leaders.balancerInput(view.current(), liveness.current());
+        LeaderBalanceManager.PartitionHealth health = leaders.health(view.current(), liveness.current());
         request.replyTo()
                 .tell(new ControllerReply.Description(
                         brokerId,
@@ -524,8 +534,8 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                         epochClaim.epoch(),
                         epochClaim.activeSince(),
                         requests.waitingCount(),
-                        load.offlinePartitions(),
-                        load.underReplicated(),
+                        health.offline(),
+                        health.underReplicated(),
                         leaders.status(),
                         replicaBalance.status(view.current()),
                         decisionLog.latestFirst()));

@@ -15,6 +15,7 @@ import io.millrace.controller.api.Grant;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderMove;
+import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.controller.metadata.BrokerState;
@@ -32,6 +33,7 @@ import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
@@ -108,6 +110,9 @@ class ControlMessagesTest {
                                 List.of(
                                         new PartitionLoad(0, 1L << 40, 1, 5_000_000_000L, 2, 3),
                                         new PartitionLoad(9_999, 0, 0, 0, 0, 0)))))),
+                new ControllerCommand.UpdateLoad(
+                        new LoadUpdate(-7, true, new BrokerLoad(1, false, List.of()), List.of(new PartitionKey(17, 2))),
+                        REPLY_TO),
                 new ControllerCommand.TransferLeader("orders", 3, 2, REPLY_TO),
                 new ControllerCommand.RebalanceLeaders(true, REPLY_TO),
                 new ControllerCommand.RebalanceReplicas(ControllerCommand.RebalanceReplicas.Mode.STOP, 5_000, REPLY_TO),

@@ -13,6 +13,7 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.controller.config.ControllerSettings;
@@ -224,7 +225,7 @@ class ControllerLeaderBalanceTest {
                                         + "broker 3 is at 150% of the mean load, broker 2 at 50% (preferred leader)",
                                 "broker 2: it cannot be reached")));
 
-        advance(Duration.ofMillis(1));
+        advance(CYCLE);
         reportLeaders(1, 2, 3, 1, 3, 3);
         advance(CYCLE);
         // The failed partition is in its cooldown, so another one is chosen even though broker 2 is not its preferred
@@ -255,13 +256,13 @@ class ControllerLeaderBalanceTest {
     }
 
     @Test
-    void unreachableBrokerPausesBalancing() {
+    void brokerThatHasJustLeftPausesBalancing() {
         advance(CYCLE);
         advance(SETTLE);
         liveness.publish(Samples.live(1, 3));
         reportLeaders(1, 1, 3, 1, 3, 3);
         advance(CYCLE);
-        assertThat(describe().leaderBalance()).isEqualTo("blocked: broker 2 cannot be reached");
+        assertThat(describe().leaderBalance()).isEqualTo("blocked: a broker joined or left recently");
         replicas.expectNoMessage(Duration.ZERO);
     }
 
@@ -275,6 +276,13 @@ class ControllerLeaderBalanceTest {
         advance(CYCLE);
         replicas.expectNoMessage(Duration.ZERO);
         assertThat(describe().phase()).isEqualTo("FENCED");
+    }
+
+    @Test
+    void newControllerAsksForACompleteLoadUpdate() {
+        LoadUpdate update = new LoadUpdate(7, false, new BrokerLoad(1, false, List.of()), List.of());
+        controller.tell(new ControllerCommand.UpdateLoad(update, replies.getRef()));
+        replies.expectMessageClass(ControllerReply.Rejected.class);
     }
 
     // Operator requests

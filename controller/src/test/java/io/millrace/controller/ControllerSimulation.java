@@ -2,6 +2,7 @@ package io.millrace.controller;
 
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.balance.ClusterLoad;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.liveness.BrokerDowntimeTracker;
 import io.millrace.controller.liveness.LiveBrokers;
@@ -53,6 +54,7 @@ final class ControllerSimulation {
         final long epoch;
         final BrokerDowntimeTracker downtime = new BrokerDowntimeTracker();
         final ReplicaBalanceManager balance = new ReplicaBalanceManager(SETTINGS::reassignments);
+        final AutoReassignments reassignments = new AutoReassignments(balance, new ClusterLoad());
         boolean hasProposed;
         long decidedIndex;
 
@@ -114,7 +116,7 @@ final class ControllerSimulation {
                 defaults.cycle(),
                 defaults.leaderBalance(),
                 new ControllerSettings.ReassignmentSettings(
-                        Duration.ofSeconds(1), 3, Duration.ofSeconds(30), false, 3));
+                        Duration.ofSeconds(1), 3, 0, Duration.ofSeconds(30), false, 3));
     }
 
     ClusterMetadata metadata() {
@@ -278,7 +280,9 @@ final class ControllerSimulation {
         }
         NavigableSet<Integer> lost = controller.downtime.downForAtLeast(
                 SETTINGS.reassignments().replacementDelay().toMillis());
-        AutoReassignments.next(metadata, live(), lost, SETTINGS.reassignments(), controller.balance)
+        controller
+                .reassignments
+                .next(metadata, live(), lost, SETTINGS.reassignments())
                 .ifPresent(step -> propose(controller, step.command()));
     }
 

@@ -62,7 +62,7 @@ class ControllerTest {
             4,
             Duration.ofSeconds(10),
             Optional.empty(),
-            new ControllerSettings.ReassignmentSettings(SECOND, 2, Duration.ofSeconds(10), false, 3));
+            new ControllerSettings.ReassignmentSettings(SECOND, 2, 0, Duration.ofSeconds(10), false, 3));
 
     private volatile ControllerSettings settings = SETTINGS;
     private final BrokerConfiguration configuration = Samples.configuration(() -> settings);
@@ -569,7 +569,7 @@ class ControllerTest {
         metadata.expectNoMessage();
 
         settings = SETTINGS.withReassignments(
-                new ControllerSettings.ReassignmentSettings(SECOND, 3, Duration.ofSeconds(10), false, 3));
+                new ControllerSettings.ReassignmentSettings(SECOND, 3, 0, Duration.ofSeconds(10), false, 3));
         advanceSeconds(1);
         assertThat(reassignmentsOf(nextProposal()).partitions()).hasSize(1);
     }
@@ -728,7 +728,7 @@ class ControllerTest {
                 view,
                 liveness,
                 Samples.configuration(() -> SETTINGS.withReassignments(new ControllerSettings.ReassignmentSettings(
-                        moves.checkInterval(), moves.perBrokerMax(), moves.replacementDelay(), true, 3))),
+                        moves.checkInterval(), moves.perBrokerMax(), 0, moves.replacementDelay(), true, 3))),
                 () -> "c",
                 (grant, security) -> grant.operations().isEmpty(),
                 clock));

@@ -6,9 +6,10 @@ import io.millrace.controller.balance.BalanceHistory;
 import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.balance.ClusterLoad;
 import io.millrace.controller.balance.LeaderBalancer;
 import io.millrace.controller.balance.LeaderMove;
-import io.millrace.controller.balance.LoadReport;
+import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.liveness.BrokerDowntimeTracker;
 import io.millrace.controller.liveness.LiveBrokers;
@@ -21,9 +22,8 @@ import io.millrace.controller.reassignment.ReplicaBalanceManager;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.NavigableMap;
+import java.util.List;
 import java.util.Set;
-import java.util.TreeMap;
 
 /**
  * A model of the {@link Controller} actor on virtual time, around the real decision logic. It claims an epoch, stays
@@ -51,7 +51,8 @@ final class SimulatedController {
     private final ReplicaBalanceManager balance;
     private final Deque<ControllerCommand.Request> waiting = new ArrayDeque<>();
 
-    private final NavigableMap<Integer, LoadReport> reports = new TreeMap<>();
+    private final ClusterLoad loads = new ClusterLoad();
+    private final AutoReassignments reassignments;
     private BalanceHistory balanceHistory = BalanceHistory.startedAt(0);
     private LiveBrokers lastSeen = LiveBrokers.NONE;
 
@@ -72,9 +73,10 @@ final class SimulatedController {
     /** @param incarnation distinguishes it from other controllers on the same broker */
     SimulatedController(SimulatedBroker broker, long incarnation, int quorumSize) {
         this.settings = ControllerSettings.DEFAULT.withReassignments(new ControllerSettings.ReassignmentSettings(
-                Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, quorumSize));
+                Duration.ofMillis(500), 3, 0, Duration.ofSeconds(8), false, quorumSize));
         this.decisions = new ControllerDecisions(100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> settings));
         this.balance = new ReplicaBalanceManager(settings::reassignments);
+        this.reassignments = new AutoReassignments(balance, loads);
         this.broker = broker;
         this.name = "controller " + broker.id() + "." + incarnation;
     }
@@ -87,7 +89,7 @@ final class SimulatedController {
     }
 
     void onLoadReport(BrokerLoad load) {
-        reports.put(load.brokerId(), new LoadReport(load, broker.nowMillis()));
+        loads.apply(new LoadUpdate(0, true, load, List.of()), broker.nowMillis());
     }
 
     void tick() {
@@ -136,13 +138,14 @@ final class SimulatedController {
         } else if (isCheckTime) {
             Set<Integer> lost = downtime.downForAtLeast(
                     settings.reassignments().replacementDelay().toMillis());
-            AutoReassignments.next(metadata, live, lost, settings.reassignments(), balance)
+            reassignments
+                    .next(metadata, live, lost, settings.reassignments())
                     .ifPresent(step -> propose(step.command()));
         }
     }
 
     private BalancerInput balancerInput(ClusterMetadata metadata, LiveBrokers live) {
-        return new BalancerInput(metadata, live.ids(), metadata.draining(), reports, broker.nowMillis());
+        return new BalancerInput(metadata, live.ids(), metadata.draining(), loads.reports(), broker.nowMillis());
     }
 
     private ReplicaWeights weights(ClusterMetadata metadata, LiveBrokers live) {
@@ -157,7 +160,7 @@ final class SimulatedController {
         LeaderBalancer.Plan plan = LeaderBalancer.plan(balancerInput(metadata, live), balanceHistory, LEADERS);
         balanceHistory = plan.history();
         for (LeaderMove move : plan.moves()) {
-            balanceHistory = balanceHistory.withMoved(move.id(), broker.nowMillis());
+            balanceHistory = balanceHistory.withMoved(Set.of(move.id()), broker.nowMillis());
             broker.transferLeadership(move);
         }
     }

@@ -297,6 +297,7 @@ final class NodeWiring {
                         settings.brokerId(),
                         ledPartitions,
                         () -> diskReport.space() != DiskSpace.NORMAL,
+                        metadata,
                         controller,
                         settings.leaderBalance().reportInterval(),
                         System::nanoTime),

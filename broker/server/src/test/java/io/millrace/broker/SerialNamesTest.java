@@ -43,7 +43,7 @@ class SerialNamesTest {
             controller.reassign-partitions controller.rebalance-leaders controller.rebalance-replicas
             controller.register-broker controller.report-load controller.set-broker-state
             controller.set-replication-factor controller.set-voter controller.stop controller.transfer-leader
-            controller.unregister-broker controller.upgrade-features
+            controller.unregister-broker controller.update-load controller.upgrade-features
             leader-directory.ack leader-directory.update metadata-outcome.applied
             metadata-outcome.no-leader metadata-outcome.outcome-unknown metadata-outcome.overloaded
             metadata-outcome.replica-failed metadata.forwarded-proposal partition.remote-read-failed

@@ -63,7 +63,7 @@ public final class ClusterCommand extends ClientCommand {
             name = "rebalance-leaders",
             mixinStandardHelpOptions = true,
             description = "Balance partition leaders across the brokers by count and load."
-                    + " All leadership transfers start at once.",
+                    + " Lists the first 1,000 transfers.",
             footer = {"", "Load is relative to the mean of all brokers, which is 100 %%."})
     static final class RebalanceLeaders extends ClientCommand {
         @Option(names = "--dry-run", description = "Show the planned leadership transfers without starting them.")

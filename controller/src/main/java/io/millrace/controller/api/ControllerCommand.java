@@ -8,6 +8,7 @@ import io.millrace.common.serialization.SerialName;
 import io.millrace.common.serialization.SerialNameResolver;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.balance.LoadUpdate;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
@@ -152,9 +153,13 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             ActorRef<ControllerReply> replyTo)
             implements Request {}
 
-    /** Reports the load of the partitions that a broker leads. Sent every few seconds, without a reply. */
+    /** Reports the load of all partitions that a broker leads, below feature level 3. It has no reply. */
     @SerialName("controller.report-load")
     record ReportLoad(BrokerLoad load) implements ControllerCommand {}
+
+    /** Reports load changes. The only reply is {@link ControllerReply.Rejected}, which asks for a complete update. */
+    @SerialName("controller.update-load")
+    record UpdateLoad(LoadUpdate update, ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
 
     /**
      * Transfers a partition's leadership to a broker. Replies: {@link ControllerReply.LeaderTransferred},

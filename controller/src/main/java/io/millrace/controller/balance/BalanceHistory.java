@@ -1,8 +1,10 @@
 package io.millrace.controller.balance;
 
 import io.millrace.protocol.PartitionKey;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -17,7 +19,8 @@ import java.util.stream.Collectors;
 public record BalanceHistory(
         boolean balancing, long brokersChangedMillis, long lastMoveMillis, Map<PartitionKey, Long> movedMillis) {
     public BalanceHistory {
-        movedMillis = Map.copyOf(movedMillis);
+        // Map.copyOf would take quadratic time, because the hash codes of partitions are close together.
+        movedMillis = Collections.unmodifiableMap(new HashMap<>(movedMillis));
     }
 
     public static BalanceHistory startedAt(long nowMillis) {
@@ -28,9 +31,9 @@ public record BalanceHistory(
         return new BalanceHistory(balancing, nowMillis, lastMoveMillis, movedMillis);
     }
 
-    public BalanceHistory withMoved(PartitionKey partition, long nowMillis) {
+    public BalanceHistory withMoved(Set<PartitionKey> partitions, long nowMillis) {
         Map<PartitionKey, Long> more = new HashMap<>(movedMillis);
-        more.put(partition, nowMillis);
+        partitions.forEach(partition -> more.put(partition, nowMillis));
         return new BalanceHistory(balancing, brokersChangedMillis, nowMillis, more);
     }
 

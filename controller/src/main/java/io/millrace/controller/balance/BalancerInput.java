@@ -4,6 +4,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -11,6 +12,7 @@ import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BinaryOperator;
 
 /**
  * The inputs of a balancing decision, apart from the history.
@@ -31,16 +33,19 @@ public record BalancerInput(
         reports = Collections.unmodifiableNavigableMap(new TreeMap<>(reports));
     }
 
-    /** Returns each partition's leader and load. If two brokers report the same partition, the newer report wins. */
+    /** Returns each partition's leader and load. Of two claims, a reachable broker's wins, and then the newer one. */
     public Map<PartitionKey, LeaderReport> leaders() {
         Map<PartitionKey, LeaderReport> leaders = new HashMap<>();
+        BinaryOperator<LeaderReport> moreCredible =
+                BinaryOperator.maxBy(Comparator.comparing((LeaderReport it) -> alive.contains(it.broker()))
+                        .thenComparingLong(LeaderReport::receivedMillis));
         for (LoadReport report : reports.values()) {
             for (TopicLoad topic : report.load().topics()) {
                 for (PartitionLoad load : topic.partitions()) {
                     leaders.merge(
                             new PartitionKey(topic.topicId(), load.partition()),
                             new LeaderReport(report.load().brokerId(), load, report.receivedMillis()),
-                            (one, other) -> other.receivedMillis() > one.receivedMillis() ? other : one);
+                            moreCredible);
                 }
             }
         }
@@ -59,7 +64,7 @@ public record BalancerInput(
     }
 
     /** Returns the leaders, ignoring the stale reports of unreachable brokers. */
-    private Map<PartitionKey, LeaderReport> reachableLeaders() {
+    Map<PartitionKey, LeaderReport> reachableLeaders() {
         Map<PartitionKey, LeaderReport> leaders = leaders();
         leaders.values().removeIf(leader -> !alive.contains(leader.broker()));
         return leaders;

@@ -5,7 +5,7 @@ package io.millrace.controller.balance;
  *
  * @param threshold balancing starts when a broker's load differs from the mean by more than this fraction, and
  *     continues until all brokers are within a third of it
- * @param movesMax the maximum number of transfers per cycle
+ * @param movesMax the most busy partitions that one plan moves to or from a broker, except to their preferred leaders
  * @param settleMillis the pause after a broker joins or leaves
  * @param cooldownMillis how long a partition is left alone after a transfer
  * @param reportAgeMillisMax the age at which a load report is too stale to use
@@ -20,9 +20,6 @@ public record BalancerSettings(
      */
     static final double MARGIN = 0.05;
 
-    /** With ten thousand partitions, planning more transfers would block the controller for seconds. */
-    private static final int MANUAL_MOVES_MAX = 1_000;
-
     /** The fraction of {@link #threshold} at which balancing stops. */
     static final double STOP_FRACTION = 1.0 / 3;
 
@@ -35,11 +32,8 @@ public record BalancerSettings(
         }
     }
 
-    /**
-     * Returns the settings for a manual rebalance, which balances as far as possible in one plan. It still transfers
-     * nothing during a fault.
-     */
+    /** Returns the settings for a manual rebalance, which balances as far as possible in one plan. */
     public BalancerSettings forManualRebalance() {
-        return new BalancerSettings(MARGIN, MANUAL_MOVES_MAX, 0, 0, reportAgeMillisMax);
+        return new BalancerSettings(MARGIN, Integer.MAX_VALUE, 0, 0, reportAgeMillisMax);
     }
 }

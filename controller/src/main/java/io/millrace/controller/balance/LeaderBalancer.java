@@ -1,18 +1,21 @@
 package io.millrace.controller.balance;
 
-import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Plans leadership transfers that equalize the load across brokers.
@@ -20,15 +23,17 @@ import java.util.TreeSet;
  * <p>A broker's load is the total weight of the partitions it leads, divided by its capacity. A partition's weight is
  * an equal share of the partition count plus its share of the cluster's traffic, which is the mean of its shares of
  * bytes in, bytes out and requests. An idle cluster is therefore balanced by leader count, and traffic matters more as
- * it grows. A balanced cluster is left alone. Among equally good transfers, those to the preferred leader win.
+ * it grows. A balanced cluster is left alone. Transfers to the preferred leader come first.
  *
  * <p>Each topic comes first: no transfer concentrates one, and those that spread one are made even if the totals are
  * even ({@link TopicSpread}).
  *
  * <p>Balancing terminates for three reasons. Each transfer lowers the sum of squared loads, and must leave the target
  * below the source's previous load by a margin. Balancing starts at one threshold and stops at a lower one. A
- * transferred partition has a cooldown, regardless of its load. Nothing is transferred during a fault, when elections
- * decide leadership and the brokers are already busy.
+ * transferred partition has a cooldown, regardless of its load.
+ *
+ * <p>One plan covers the whole imbalance among the reachable brokers. It makes a bounded number of passes, each of
+ * which looks at a partition once, and takes the most loaded broker from a heap.
  */
 public final class LeaderBalancer {
     /**
@@ -39,8 +44,19 @@ public final class LeaderBalancer {
 
     private static final double REQUESTS_PER_SECOND_MIN = 100;
 
-    /** The factor that favors transfers to the preferred leader and penalizes transfers away from it. */
-    private static final double PREFERENCE = 1.25;
+    /** A partition is busy if its traffic alone exceeds this fraction of a broker's mean load. */
+    private static final double BUSY_FRACTION = 0.01;
+
+    /** A broker may still be catching up if more than this fraction of its partitions lag or have no leader. */
+    private static final double UNHEALTHY_FRACTION_MAX = 0.05;
+
+    /**
+     * For each pass, how far a source's load must exceed its target's, as a fraction of the mean. Wide gaps are closed
+     * first, so that no transfer is spent on a broker that must then pass on another partition.
+     */
+    private static final List<Double> GAPS = List.of(0.8, 0.4, 0.2, 0.1, 0.0);
+
+    private static final double ANY_GAP = Double.NEGATIVE_INFINITY;
 
     /**
      * The result of one balancing cycle.
@@ -67,17 +83,48 @@ public final class LeaderBalancer {
      * @param preferred the preferred leader once any reassignment has completed
      */
     private record Candidate(
-            String topic, PartitionKey id, int leader, List<Integer> targets, int preferred, double weight) {}
+            String topic, PartitionKey id, List<Integer> targets, int preferred, double weight, double traffic) {}
 
-    private record Step(Candidate partition, int to, double gain, boolean spreadsTopic) {}
+    private record Step(Candidate partition, Broker from, Broker to, double difference, boolean spreadsTopic) {}
+
+    private static final class Broker {
+        final int id;
+        final double capacity;
+        /** The partitions that it leads and may give up, heaviest first. */
+        List<Candidate> movable = new ArrayList<>();
+        /** The weight of the partitions that it leads, divided by its capacity. */
+        double load;
+
+        int replicas;
+        int unhealthyReplicas;
+        int busyMoves;
+
+        Broker(int id, double capacity) {
+            this.id = id;
+            this.capacity = capacity;
+        }
+
+        boolean isCatchingUp() {
+            return unhealthyReplicas > UNHEALTHY_FRACTION_MAX * replicas;
+        }
+    }
+
+    private record Source(Broker broker, double load, Iterator<Candidate> remaining) {}
 
     private final BalancerInput input;
     private final BalanceHistory history;
     private final BalancerSettings settings;
     private final long cooldownCutoffMillis;
-    private final NavigableMap<Integer, Double> loads = new TreeMap<>();
-    private final List<Candidate> movable = new ArrayList<>();
-    private final TopicSpread topics = new TopicSpread(this::capacityOf);
+    private final Map<Integer, Broker> brokers = new LinkedHashMap<>();
+    private final TopicSpread topics = new TopicSpread(id -> Objects.requireNonNull(brokers.get(id)).capacity);
+    private final List<LeaderMove> moves = new ArrayList<>();
+    private Optional<String> firstFault = Optional.empty();
+    /** The mean load per unit of capacity. */
+    private double mean;
+
+    private boolean unbalanced;
+    /** Whether a broker has busy partitions left for the next plan, which will fill the brokers below the mean. */
+    private boolean deferred;
 
     private LeaderBalancer(BalancerInput input, BalanceHistory history, BalancerSettings settings) {
         this.input = input;
@@ -92,87 +139,81 @@ public final class LeaderBalancer {
     }
 
     private Plan plan() {
-        Map<PartitionKey, BalancerInput.LeaderReport> led = input.leaders();
-        Optional<String> blockedReason = blockedReason(led);
-        if (blockedReason.isPresent()) {
-            return new Plan(
-                    List.of(),
-                    blockedReason,
-                    new TreeMap<>(),
-                    new TreeMap<>(),
-                    history.afterCycle(history.balancing(), cooldownCutoffMillis));
+        Optional<String> pauseReason = pauseReason(input, history, settings);
+        if (pauseReason.isPresent()) {
+            return blocked(pauseReason);
         }
-        computeLoads(led);
+        computeLoads(input.reachableLeaders());
         NavigableMap<Integer, Double> before = relativeToMean();
-        double limit = settings.threshold() * (history.balancing() ? BalancerSettings.STOP_FRACTION : 1);
-        List<LeaderMove> moves = new ArrayList<>();
-        boolean unbalanced = imbalance() > limit;
-        while (moves.size() < settings.movesMax()) {
-            Optional<Step> best = bestStep(unbalanced);
-            if (best.isEmpty()) {
-                unbalanced = false; // no transfer improves the balance
-                break;
-            }
-            moves.add(applyStep(best.get()));
-            unbalanced = imbalance() > settings.threshold() * (unbalanced ? BalancerSettings.STOP_FRACTION : 1);
+        unbalanced = history.balancing();
+        updateUnbalanced();
+        pass(true, ANY_GAP);
+        GAPS.forEach(gap -> pass(false, gap * mean));
+        pass(false, ANY_GAP);
+        pass(false, 0); // Spreading the topics may have made the totals uneven.
+        if (moves.isEmpty() && brokers.values().stream().anyMatch(Broker::isCatchingUp)) {
+            return blocked(firstFault);
         }
-        return new Plan(
-                moves,
-                Optional.empty(),
-                before,
-                relativeToMean(),
-                history.afterCycle(unbalanced, cooldownCutoffMillis));
+        BalanceHistory next = history.afterCycle(unbalanced && !moves.isEmpty(), cooldownCutoffMillis);
+        return new Plan(moves, Optional.empty(), before, relativeToMean(), next);
     }
 
     // Blocking conditions
 
-    private Optional<String> blockedReason(Map<PartitionKey, BalancerInput.LeaderReport> led) {
-        for (int broker : brokersWithReplicas()) {
-            if (!input.alive().contains(broker)) {
-                return Optional.of("broker " + broker + " cannot be reached");
-            }
-        }
-        long settledMillis = history.brokersChangedMillis() + settings.settleMillis();
-        if (input.nowMillis() < settledMillis) {
+    private Plan blocked(Optional<String> reason) {
+        BalanceHistory next = history.afterCycle(history.balancing(), cooldownCutoffMillis);
+        return new Plan(List.of(), reason, new TreeMap<>(), new TreeMap<>(), next);
+    }
+
+    /** Returns why it is too early to plan, or empty if it is not. Looks at no partition. */
+    public static Optional<String> pauseReason(BalancerInput input, BalanceHistory history, BalancerSettings settings) {
+        if (input.nowMillis() < history.brokersChangedMillis() + settings.settleMillis()) {
             return Optional.of("a broker joined or left recently");
         }
-        for (int broker : brokersWithReplicas()) {
+        // A new leader's first report has no rates yet. Acting on it would send that broker even more partitions.
+        long measuredMillis =
+                history.lastMoveMillis() + Math.min(settings.settleMillis(), settings.reportAgeMillisMax() / 2);
+        for (int broker : input.metadata().brokers().keySet()) {
             LoadReport report = input.reports().get(broker);
-            if (report == null
-                    || report.receivedMillis() <= history.lastMoveMillis()
-                    || report.receivedMillis() < input.nowMillis() - settings.reportAgeMillisMax()) {
+            boolean isStale = report == null
+                    || report.receivedMillis() <= measuredMillis
+                    || report.receivedMillis() < input.nowMillis() - settings.reportAgeMillisMax();
+            if (isStale && input.alive().contains(broker)) {
                 return Optional.of("broker " + broker + " has not reported its load recently");
-            }
-        }
-        for (TopicMetadata topic : input.metadata().topics().values()) {
-            for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                BalancerInput.LeaderReport known = led.get(new PartitionKey(topic.id(), partition));
-                if (known == null) {
-                    return Optional.of("partition " + topic.name() + "-" + partition + " has no leader");
-                } else if (known.load().laggingReplicas() > 0) {
-                    return Optional.of("a replica of partition " + topic.name() + "-" + partition + " is behind");
-                }
             }
         }
         return Optional.empty();
     }
 
-    /** Returns the brokers that host at least one replica. */
-    private NavigableSet<Integer> brokersWithReplicas() {
-        NavigableSet<Integer> brokersWithReplicas = new TreeSet<>();
-        input.metadata().topics().values().forEach(topic -> topic.partitions().forEach(brokersWithReplicas::addAll));
-        return brokersWithReplicas;
+    /** Counts a partition's replicas, and returns whether all reachable ones are in sync and form a majority. */
+    private boolean countReplicas(TopicMetadata topic, int partition, BalancerInput.@Nullable LeaderReport known) {
+        List<Integer> replicas = topic.replicas(partition);
+        long down = replicas.stream().filter(id -> !input.alive().contains(id)).count();
+        boolean hasMajority = 2 * down < replicas.size();
+        boolean unhealthy = hasMajority && (known == null || known.load().laggingReplicas() > down);
+        if (unhealthy && firstFault.isEmpty()) {
+            String name = "partition " + topic.name() + "-" + partition;
+            firstFault = Optional.of(known == null ? name + " has no leader" : "a replica of " + name + " is behind");
+        }
+        for (int id : replicas) {
+            Broker broker = brokers.get(id);
+            if (broker != null) {
+                broker.replicas++;
+                broker.unhealthyReplicas += unhealthy ? 1 : 0;
+            }
+        }
+        return hasMajority && !unhealthy;
     }
 
     // Weights
 
     private void computeLoads(Map<PartitionKey, BalancerInput.LeaderReport> led) {
         Set<Integer> full = input.brokersWithFullDisk();
-        for (int broker : brokersWithReplicas()) {
-            if (!input.draining().contains(broker) && !full.contains(broker)) {
-                loads.put(broker, 0.0);
+        input.metadata().brokers().forEach((id, broker) -> {
+            if (input.alive().contains(id) && !input.draining().contains(id) && !full.contains(id)) {
+                brokers.put(id, new Broker(id, broker.capacity()));
             }
-        }
+        });
         double bytesIn = 0;
         double bytesOut = 0;
         double requests = 0;
@@ -188,119 +229,113 @@ public final class LeaderBalancer {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 PartitionKey id = new PartitionKey(topic.id(), partition);
                 BalancerInput.LeaderReport known = led.get(id);
-                if (known == null || !loads.containsKey(known.broker())) {
+                boolean inSync = countReplicas(topic, partition, known);
+                Broker leader = known == null ? null : brokers.get(known.broker());
+                if (known == null || leader == null) {
                     continue;
                 }
-                double weight = 1.0 / led.size()
-                        + (known.load().bytesInPerSecond() / bytesIn
-                                        + known.load().bytesOutPerSecond() / bytesOut
-                                        + known.load().requestsPerSecond() / requests)
-                                / 3;
-                loads.merge(known.broker(), weight, Double::sum);
-                topics.add(topic.id(), known.broker(), weight, 1);
-                if (!history.isInCooldown(id, cooldownCutoffMillis)) {
-                    List<Integer> targetReplicas = topic.targetReplicas(partition);
-                    List<Integer> targets = topic.replicas(partition).stream()
-                            .filter(targetReplicas::contains)
-                            .toList();
-                    movable.add(
-                            new Candidate(topic.name(), id, known.broker(), targets, targetReplicas.get(0), weight));
+                double traffic = (known.load().bytesInPerSecond() / bytesIn
+                                + known.load().bytesOutPerSecond() / bytesOut
+                                + known.load().requestsPerSecond() / requests)
+                        / 3;
+                double weight = 1.0 / led.size() + traffic;
+                account(leader, id, weight, 1);
+                if (inSync && !history.isInCooldown(id, cooldownCutoffMillis)) {
+                    List<Integer> planned = topic.targetReplicas(partition);
+                    List<Integer> targets = new ArrayList<>(topic.replicas(partition));
+                    targets.retainAll(planned);
+                    leader.movable.add(new Candidate(topic.name(), id, targets, planned.get(0), weight, traffic));
                 }
             }
         }
+        brokers.values().removeIf(broker -> broker.replicas == 0);
+        double capacity =
+                brokers.values().stream().mapToDouble(it -> it.capacity).sum();
+        for (Broker broker : brokers.values()) {
+            mean += broker.load * broker.capacity / capacity;
+            broker.movable.sort(Comparator.comparingDouble(Candidate::weight).reversed());
+        }
     }
 
-    private double capacityOf(int broker) {
-        return input.metadata()
-                .broker(broker)
-                .map(BrokerRegistration::capacity)
-                .orElse(BrokerRegistration.DEFAULT_CAPACITY);
-    }
-
-    /** Returns the mean load per unit of capacity. */
-    private double mean() {
-        double all = loads.values().stream().mapToDouble(Double::doubleValue).sum();
-        double capacity = loads.keySet().stream().mapToDouble(this::capacityOf).sum();
-        return loads.isEmpty() ? 0 : all / capacity;
+    private void account(Broker broker, PartitionKey partition, double weight, int sign) {
+        broker.load += sign * weight / broker.capacity;
+        topics.add(partition.topicId(), broker.id, weight, sign);
     }
 
     private NavigableMap<Integer, Double> relativeToMean() {
-        double mean = mean();
         NavigableMap<Integer, Double> relative = new TreeMap<>();
-        loads.forEach((broker, weight) -> relative.put(broker, mean == 0 ? 1 : weight / capacityOf(broker) / mean));
+        brokers.forEach((id, broker) -> relative.put(id, mean == 0 ? 1 : broker.load / mean));
         return relative;
     }
 
-    /** Returns the largest deviation of any broker from the mean, as a fraction of the mean. */
-    private double imbalance() {
-        return relativeToMean().values().stream()
-                .mapToDouble(relative -> Math.abs(relative - 1))
-                .max()
-                .orElse(0);
+    private void updateUnbalanced() {
+        double limit = mean * settings.threshold() * (unbalanced ? BalancerSettings.STOP_FRACTION : 1);
+        unbalanced = brokers.values().stream().anyMatch(broker -> Math.abs(broker.load - mean) > limit);
     }
 
     // Transfers
 
-    private Optional<Step> bestStep(boolean unbalanced) {
-        double margin = BalancerSettings.MARGIN * mean();
-        Step best = null;
-        for (Candidate partition : movable) {
-            Double sourceLoad = loads.get(partition.leader());
-            for (int to : partition.targets()) {
-                Double targetLoad = loads.get(to);
-                if (sourceLoad == null || targetLoad == null || to == partition.leader()) {
-                    continue;
+    private void pass(boolean onlyToPreferred, double gapMin) {
+        Queue<Source> sources = new PriorityQueue<>(
+                Comparator.comparingDouble(Source::load).reversed().thenComparingInt(it -> it.broker.id));
+        for (Broker broker : brokers.values()) {
+            sources.add(new Source(broker, broker.load, broker.movable.iterator()));
+            broker.movable = new ArrayList<>();
+        }
+        for (Source source = sources.poll(); source != null; source = sources.poll()) {
+            while (source.remaining.hasNext()) {
+                Candidate partition = source.remaining.next();
+                Step step = bestStep(partition, source.broker, onlyToPreferred, gapMin);
+                if (step != null) {
+                    apply(step);
+                    sources.add(new Source(source.broker, source.broker.load, source.remaining));
+                    break;
                 }
-                double perCapacity = (1 / capacityOf(partition.leader()) + 1 / capacityOf(to)) / 2;
-                double difference = sourceLoad / capacityOf(partition.leader())
-                        - targetLoad / capacityOf(to)
-                        - partition.weight() * perCapacity;
-                TopicSpread.Effect effect =
-                        topics.effectOf(partition.id().topicId(), partition.leader(), to, partition.weight());
-                boolean spreads = effect == TopicSpread.Effect.SPREADS;
-                if (!spreads && (!unbalanced || difference < margin || effect == TopicSpread.Effect.CONCENTRATES)) {
-                    continue;
-                }
-                // Before the preference factor, this is half the reduction in the sum of squares.
-                double gain =
-                        partition.weight() * difference * Math.pow(preference(partition, to), Math.signum(difference));
-                if (best == null || (spreads == best.spreadsTopic() ? gain > best.gain() : spreads)) {
-                    best = new Step(partition, to, gain, spreads);
-                }
+                source.broker.movable.add(partition);
             }
         }
-        return Optional.ofNullable(best);
     }
 
-    private static double preference(Candidate partition, int to) {
-        if (to == partition.preferred()) {
-            return PREFERENCE;
+    private @Nullable Step bestStep(Candidate partition, Broker from, boolean onlyToPreferred, double gapMin) {
+        Step best = null;
+        for (int id : partition.targets()) {
+            Broker to = id == from.id || (onlyToPreferred && id != partition.preferred()) ? null : brokers.get(id);
+            // A broker at its limit waits for the next plan. Otherwise many idle partitions would move for a busy one.
+            if (to == null
+                    || to.isCatchingUp()
+                    || from.load - to.load < gapMin
+                    || Math.max(from.busyMoves, to.busyMoves) >= settings.movesMax()) {
+                continue;
+            }
+            double difference = from.load - to.load - partition.weight() * (1 / from.capacity + 1 / to.capacity) / 2;
+            TopicSpread.Effect effect = topics.effectOf(partition.id().topicId(), from.id, id, partition.weight());
+            boolean spreads = effect == TopicSpread.Effect.SPREADS;
+            boolean evensTotals =
+                    unbalanced && (!deferred || from.load > mean) && difference >= BalancerSettings.MARGIN * mean;
+            if ((spreads || (evensTotals && effect == TopicSpread.Effect.NEUTRAL))
+                    && (best == null || (spreads == best.spreadsTopic ? difference > best.difference : spreads))) {
+                best = new Step(partition, from, to, difference, spreads);
+            }
         }
-        return partition.leader() == partition.preferred() ? 1 / PREFERENCE : 1;
+        return best;
     }
 
-    private LeaderMove applyStep(Step step) {
-        Candidate partition = step.partition();
-        NavigableMap<Integer, Double> before = relativeToMean();
-        loads.merge(partition.leader(), -partition.weight(), Double::sum);
-        loads.merge(step.to(), partition.weight(), Double::sum);
-        topics.add(partition.id().topicId(), partition.leader(), partition.weight(), -1);
-        topics.add(partition.id().topicId(), step.to(), partition.weight(), 1);
-        movable.remove(partition);
-        return new LeaderMove(
-                partition.topic(),
-                partition.id().topicId(),
-                partition.id().partition(),
-                partition.leader(),
-                step.to(),
-                String.format(
-                        Locale.ROOT,
-                        "broker %d is at %.0f%% of the mean load, broker %d at %.0f%%%s%s",
-                        partition.leader(),
-                        100 * before.getOrDefault(partition.leader(), 0.0),
-                        step.to(),
-                        100 * before.getOrDefault(step.to(), 0.0),
-                        step.to() == partition.preferred() ? " (preferred leader)" : "",
-                        step.spreadsTopic() && step.gain() <= 0 ? "; this spreads the topic's leaders" : ""));
+    private void apply(Step step) {
+        Candidate partition = step.partition;
+        PartitionKey id = partition.id();
+        boolean toPreferred = step.to.id == partition.preferred();
+        String reason = "broker " + step.from.id + " is at " + Math.round(100 * step.from.load / mean)
+                + "% of the mean load, broker " + step.to.id + " at " + Math.round(100 * step.to.load / mean) + "%"
+                + (toPreferred ? " (preferred leader)" : "")
+                + (step.difference <= 0 ? "; this spreads the topic's leaders" : "");
+        moves.add(new LeaderMove(partition.topic(), id.topicId(), id.partition(), step.from.id, step.to.id, reason));
+        account(step.from, id, partition.weight(), -1);
+        account(step.to, id, partition.weight(), 1);
+        if (!toPreferred && partition.traffic() > BUSY_FRACTION * mean) {
+            step.from.busyMoves++;
+            step.to.busyMoves++;
+            deferred |= step.from.busyMoves == settings.movesMax();
+        }
+        updateUnbalanced();
     }
 }

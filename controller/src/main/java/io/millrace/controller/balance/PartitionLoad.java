@@ -19,4 +19,18 @@ public record PartitionLoad(
         int laggingReplicas,
         long bytesInPerSecond,
         long bytesOutPerSecond,
-        long requestsPerSecond) {}
+        long requestsPerSecond) {
+    /** Returns whether the difference could matter for balancing. */
+    boolean differsMateriallyFrom(PartitionLoad reported) {
+        return laggingReplicas != reported.laggingReplicas
+                || differs(sizeBytes, reported.sizeBytes, 1_024)
+                || differs(bytesInPerSecond, reported.bytesInPerSecond, 1_024)
+                || differs(bytesOutPerSecond, reported.bytesOutPerSecond, 1_024)
+                || differs(requestsPerSecond, reported.requestsPerSecond, 1);
+    }
+
+    /** The tolerance is 5%. A fall to zero always counts, so that an idle partition keeps no remainder of its load. */
+    private static boolean differs(long now, long reported, long noise) {
+        return Math.abs(now - reported) > (now == 0 ? 0 : Math.max(noise, reported / 20));
+    }
+}

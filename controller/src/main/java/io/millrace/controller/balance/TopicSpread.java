@@ -19,14 +19,12 @@ public final class TopicSpread {
     /** The least gain, as a fraction of the moved weight, that justifies a move for the sake of its topic alone. */
     private static final double SPREADS_MIN = 0.75;
 
-    private record Key(long topicId, int broker) {}
-
     private record Share(int partitions, double weight) {
         static final Share NONE = new Share(0, 0);
     }
 
     private final IntToDoubleFunction capacity;
-    private final Map<Key, Share> shares = new HashMap<>();
+    private final Map<Long, Map<Integer, Share>> shares = new HashMap<>();
     /** By topic, the number of brokers that have several of its partitions. */
     private final Map<Long, Integer> crowded = new HashMap<>();
 
@@ -38,7 +36,8 @@ public final class TopicSpread {
     /** Adds a partition if the sign is 1, and removes it if the sign is -1. */
     public void add(long topicId, int broker, double weight, int sign) {
         Share before = share(topicId, broker);
-        shares.put(new Key(topicId, broker), new Share(before.partitions + sign, before.weight + sign * weight));
+        shares.computeIfAbsent(topicId, unused -> new HashMap<>())
+                .put(broker, new Share(before.partitions + sign, before.weight + sign * weight));
         if (Math.min(before.partitions, before.partitions + sign) == 1) {
             crowded.merge(topicId, sign, Integer::sum);
         }
@@ -51,8 +50,7 @@ public final class TopicSpread {
         double targetCapacity = capacity.applyAsDouble(to);
         double step = (1 / sourceCapacity + 1 / targetCapacity) / 2;
         double byWeight = (source.weight / sourceCapacity - target.weight / targetCapacity) / (weight * step) - 1;
-        double byCount = (source.partitions / sourceCapacity - target.partitions / targetCapacity) / step - 1;
-        if (source.partitions > 1 && Math.min(byWeight, byCount) >= SPREADS_MIN) {
+        if (byWeight >= SPREADS_MIN && spreadsByCount(topicId, from, to)) {
             return Effect.SPREADS;
         }
         // A topic with at most one partition on each broker is spread well, whatever their capacities are.
@@ -61,7 +59,16 @@ public final class TopicSpread {
                 : Effect.CONCENTRATES;
     }
 
+    /** Returns false if no move between these brokers spreads the topic, whatever the partition weighs. */
+    public boolean spreadsByCount(long topicId, int from, int to) {
+        int onSource = share(topicId, from).partitions;
+        double sourceStep = 1 / capacity.applyAsDouble(from);
+        double targetStep = 1 / capacity.applyAsDouble(to);
+        double gap = onSource * sourceStep - share(topicId, to).partitions * targetStep;
+        return onSource > 1 && gap / ((sourceStep + targetStep) / 2) - 1 >= SPREADS_MIN;
+    }
+
     private Share share(long topicId, int broker) {
-        return shares.getOrDefault(new Key(topicId, broker), Share.NONE);
+        return shares.getOrDefault(topicId, Map.of()).getOrDefault(broker, Share.NONE);
     }
 }

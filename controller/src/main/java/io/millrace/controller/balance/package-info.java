@@ -3,7 +3,7 @@
  * hours of virtual time.
  *
  * <pre>
- * brokers ── BrokerLoad, every few seconds ──▶ Controller ── LeaderBalancer.plan ──▶ a few LeaderMoves per cycle
+ * brokers ── LoadUpdate, every few seconds ──▶ Controller ── LeaderBalancer.plan ──▶ LeaderMoves
  * </pre>
  */
 @NullMarked

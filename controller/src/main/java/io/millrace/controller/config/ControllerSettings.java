@@ -42,6 +42,7 @@ public record ControllerSettings(
      *
      * @param checkInterval how often the controller checks for needed reassignments when no event triggers a check
      * @param perBrokerMax the limit on concurrent automatic reassignments to or from one broker
+     * @param throttleBytesPerSecond the rate at which a broker copies replicas; 0 for no limit
      * @param replacementDelay how long a broker must be down before its replicas are rebuilt elsewhere. The default of
      *     15 minutes matches Redpanda's {@code partition_autobalancing_node_availability_timeout_sec}. It is longer
      *     than a restart or reboot, because a replacement copies all data.
@@ -52,6 +53,7 @@ public record ControllerSettings(
     public record ReassignmentSettings(
             Duration checkInterval,
             int perBrokerMax,
+            long throttleBytesPerSecond,
             Duration replacementDelay,
             boolean autoRebalance,
             int quorumSize) {
@@ -79,7 +81,7 @@ public record ControllerSettings(
             100,
             Duration.ofSeconds(10),
             Optional.of(BalancerSettings.DEFAULT),
-            new ReassignmentSettings(Duration.ofSeconds(1), 5, Duration.ofMinutes(15), false, 3));
+            new ReassignmentSettings(Duration.ofSeconds(1), 200, 50 << 20, Duration.ofMinutes(15), false, 3));
 
     public ControllerSettings withReassignments(ReassignmentSettings changed) {
         return new ControllerSettings(

@@ -1,67 +1,92 @@
 package io.millrace.controller.leaders;
 
-import akka.actor.typed.ActorRef;
-import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.controller.Controller;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.balance.BalanceHistory;
 import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BalancerSettings;
-import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.balance.ClusterLoad;
 import io.millrace.controller.balance.LeaderBalancer;
 import io.millrace.controller.balance.LeaderMove;
-import io.millrace.controller.balance.LoadReport;
+import io.millrace.controller.balance.LoadUpdate;
+import io.millrace.controller.balance.Memo;
+import io.millrace.controller.leaders.TransferWindow.Transfer;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.partition.replica.api.TransferFailure;
-import io.millrace.partition.routing.PeerRouter;
 import io.millrace.protocol.PartitionKey;
-import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
+import java.util.NavigableSet;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
  * The part of the {@link Controller} actor that balances leadership. It stores the brokers' load reports, runs the
- * {@link LeaderBalancer}, and executes a limited number of leadership transfers at a time.
+ * {@link LeaderBalancer}, and carries out its plans through a {@link TransferWindow}. It has no thread or clock of its
+ * own, and looks at partitions only after an input has changed.
  */
 public final class LeaderBalanceManager {
-    private static final int PARALLELISM = 8;
-    private static final int QUEUED_TRANSFERS_MAX = 100;
-    private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(10);
+    private static final int REQUESTED_TRANSFERS_MAX = 100;
+    private static final int LISTED_TRANSFERS_MAX = 1_000;
+    private static final int LOGGED_TRANSFERS_MAX = 10;
 
-    /** A queued or running leadership transfer. */
-    private record Transfer(TopicMetadata topic, LeaderMove move, ActorRef<ControllerReply> replyTo) {}
+    /** A failed transfer can pause its partition, so a plan gives up on a broker after this many. */
+    private static final int FAILURES_PER_BROKER_MAX = 4;
 
-    /** Receives the outcome of every transfer, whether automatic or requested. */
+    /** Starts a transfer, whose result must later be passed to {@link #onTransferResult}. */
+    @FunctionalInterface
+    public interface TransferStarter {
+        void start(long id, TopicMetadata topic, LeaderMove move);
+    }
+
+    public record PartitionHealth(int offline, int underReplicated) {}
+
+    /** The transfers since the window was last empty. They include at most one plan. */
+    private final class Round {
+        final TransferWindow window = new TransferWindow(LeaderBalanceManager.this::start);
+        final Set<PartitionKey> attempted = new HashSet<>();
+        final Map<Integer, Integer> failuresByBroker = new HashMap<>();
+        List<?> conditions = List.of();
+        boolean cancelled;
+        int requested;
+        int planned;
+        int done;
+        int failed;
+    }
+
+    /** Receives the outcomes of requested transfers and of the first ones of a plan, and a summary of the plan. */
     @FunctionalInterface
     public interface OutcomeLog {
         void add(String request, String outcome);
     }
 
-    private final ActorContext<ControllerCommand> actor;
-    private final PeerRouter replicas;
+    private final TransferStarter starter;
     private final Supplier<Optional<BalancerSettings>> automatic;
     private final LongSupplier nowMillis;
     private final OutcomeLog outcomeLog;
-    private final ActorRef<LeaderTransferActor.Result> resultReceiver;
 
-    private final NavigableMap<Integer, LoadReport> reports = new TreeMap<>();
+    private final ClusterLoad load = new ClusterLoad();
+    private final Memo<ReplicaWeights> weights = new Memo<>();
+    private final Memo<PartitionHealth> health = new Memo<>();
     private LiveBrokers lastSeen = LiveBrokers.NONE;
     private BalanceHistory history;
     private String status = "";
 
-    private final Deque<Transfer> queued = new ArrayDeque<>();
-    private final Map<Long, Transfer> inProgress = new HashMap<>();
+    /** The latest automatic plan. It is reused only if it is empty, because transfers advance {@link #lastId}. */
+    private final Memo<LeaderBalancer.Plan> latestPlan = new Memo<>();
+    /** When each round ended whose partitions are still in their cooldown. */
+    private final NavigableSet<Long> roundsEndedMillis = new TreeSet<>();
+
+    private Round round = new Round();
     private long lastId;
 
     /**
@@ -70,33 +95,53 @@ public final class LeaderBalanceManager {
      * @param automatic the settings for automatic balancing, read on every use; empty to transfer leadership only on
      *     request
      * @param nowMillis a monotonic clock
-     * @param resultReceiver receives transfer results and must pass them to {@link #onTransferResult}
      */
     public LeaderBalanceManager(
-            ActorContext<ControllerCommand> actor,
-            PeerRouter replicas,
+            TransferStarter starter,
             Supplier<Optional<BalancerSettings>> automatic,
             LongSupplier nowMillis,
-            OutcomeLog outcomeLog,
-            ActorRef<LeaderTransferActor.Result> resultReceiver) {
-        this.actor = actor;
-        this.replicas = replicas;
+            OutcomeLog outcomeLog) {
+        this.starter = starter;
         this.automatic = automatic;
         this.nowMillis = nowMillis;
         this.outcomeLog = outcomeLog;
-        this.resultReceiver = resultReceiver;
         this.history = BalanceHistory.startedAt(nowMillis.getAsLong());
     }
 
     /** Drops all queued transfers, stops tracking the running ones, and resets the history. */
     public void stop() {
-        queued.clear();
-        inProgress.clear();
+        round = new Round();
         history = BalanceHistory.startedAt(nowMillis.getAsLong());
     }
 
-    public void onLoadReport(BrokerLoad load) {
-        reports.put(load.brokerId(), new LoadReport(load, nowMillis.getAsLong()));
+    /** Returns false if an earlier update is missing. The broker must then send a complete one. */
+    public boolean onLoadUpdate(LoadUpdate update) {
+        return load.apply(update, nowMillis.getAsLong());
+    }
+
+    public ClusterLoad load() {
+        return load;
+    }
+
+    public ReplicaWeights weights(ClusterMetadata metadata, LiveBrokers live) {
+        return weights.get(loadInputs(metadata, live), () -> ReplicaWeights.of(balancerInput(metadata, live)));
+    }
+
+    public PartitionHealth health(ClusterMetadata metadata, LiveBrokers live) {
+        BalancerInput input = balancerInput(metadata, live);
+        return health.get(
+                loadInputs(metadata, live),
+                () -> new PartitionHealth(input.offlinePartitions(), input.underReplicated()));
+    }
+
+    private List<?> loadInputs(ClusterMetadata metadata, LiveBrokers live) {
+        return List.of(load.version(), live.ids(), metadata.topics());
+    }
+
+    /** Returns the values whose change cancels the rest of a plan. */
+    private List<?> conditions(BalancerInput input) {
+        return List.of(
+                lastSeen, input.metadata().brokers(), input.draining(), input.brokersWithFullDisk(), automatic.get());
     }
 
     /** Returns a human-readable status. */
@@ -108,18 +153,34 @@ public final class LeaderBalanceManager {
     public void balance(ClusterMetadata metadata, LiveBrokers live) {
         trackBrokerChanges(metadata, live);
         Optional<BalancerSettings> settings = automatic.get();
-        if (settings.isEmpty() || hasPendingTransfers()) {
+        BalancerInput input = balancerInput(metadata, live);
+        long cooldownMillis = settings.orElse(BalancerSettings.DEFAULT).cooldownMillis();
+        roundsEndedMillis.headSet(input.nowMillis() - cooldownMillis, true).clear();
+        round.cancelled |= round.planned > 0 && !round.conditions.equals(conditions(input));
+        if (settings.isEmpty() || !round.window.isEmpty()) {
             return;
         }
-        LeaderBalancer.Plan plan = plan(metadata, live, settings.get());
+        Optional<String> pauseReason = LeaderBalancer.pauseReason(input, history, settings.get());
+        if (pauseReason.isPresent()) {
+            status = "blocked: " + pauseReason.get();
+            return;
+        }
+        LeaderBalancer.Plan plan = latestPlan.get(
+                List.of(
+                        loadInputs(metadata, live),
+                        conditions(input),
+                        history.brokersChangedMillis(),
+                        roundsEndedMillis.size(),
+                        lastId),
+                () -> LeaderBalancer.plan(input, history, settings.get()));
         history = plan.history();
         status = plan.blockedReason().isPresent()
                 ? "blocked: " + plan.blockedReason().get()
                 : (plan.moves().isEmpty()
                                 ? "balanced"
                                 : "transferring " + plan.moves().size() + " leaders")
-                        + describeFullDisks(balancerInput(metadata, live));
-        enqueue(metadata, plan.moves());
+                        + describeFullDisks(input);
+        enqueue(input, plan.moves());
     }
 
     private static String describeFullDisks(BalancerInput input) {
@@ -134,29 +195,21 @@ public final class LeaderBalanceManager {
             lastSeen = live;
             history = history.withBrokersChanged(nowMillis.getAsLong());
         }
-        reports.keySet().retainAll(metadata.brokers().keySet());
-    }
-
-    private boolean hasPendingTransfers() {
-        return !queued.isEmpty() || !inProgress.isEmpty();
-    }
-
-    private LeaderBalancer.Plan plan(ClusterMetadata metadata, LiveBrokers live, BalancerSettings settings) {
-        return LeaderBalancer.plan(balancerInput(metadata, live), history, settings);
+        load.retainBrokers(metadata.brokers().keySet());
     }
 
     /** Returns the balancer's input, based on the latest reports. */
     public BalancerInput balancerInput(ClusterMetadata metadata, LiveBrokers live) {
-        return new BalancerInput(metadata, live.ids(), metadata.draining(), reports, nowMillis.getAsLong());
+        return new BalancerInput(metadata, live.ids(), metadata.draining(), load.reports(), nowMillis.getAsLong());
     }
 
-    private void enqueue(ClusterMetadata metadata, List<LeaderMove> moves) {
+    private void enqueue(BalancerInput input, List<LeaderMove> moves) {
+        round.conditions = conditions(input);
+        round.planned = moves.size();
         for (LeaderMove move : moves) {
-            metadata.topic(move.topic())
-                    .ifPresent(topic -> queued.add(
-                            new Transfer(topic, move, actor.getSystem().ignoreRef())));
+            TopicMetadata topic = input.metadata().topic(move.topic()).orElseThrow();
+            round.window.add(new Transfer(++lastId, topic, move, Optional.empty()));
         }
-        startQueued();
     }
 
     // Operator requests
@@ -172,95 +225,101 @@ public final class LeaderBalanceManager {
                             request.topic(), request.partition(), topic.get().partitionCount()));
         } else if (metadata.broker(request.brokerId()).isEmpty()) {
             request.replyTo().tell(new ControllerReply.UnknownBroker(request.brokerId()));
-        } else if (queued.size() >= QUEUED_TRANSFERS_MAX) {
+        } else if (round.requested >= REQUESTED_TRANSFERS_MAX) {
             request.replyTo()
-                    .tell(new ControllerReply.Unavailable(queued.size() + " leadership transfers are already queued"));
+                    .tell(new ControllerReply.Unavailable(
+                            round.requested + " leadership transfers are already queued"));
         } else {
             LeaderMove move = new LeaderMove(
                     request.topic(),
                     topic.get().id(),
                     request.partition(),
-                    leaderOf(topic.get(), request.partition()),
+                    load.leaderOf(topic.get(), request.partition())
+                            .map(BalancerInput.LeaderReport::broker)
+                            .orElse(topic.get().preferredLeader(request.partition())),
                     request.brokerId(),
                     "requested by an administrator");
-            queued.addFirst(new Transfer(topic.get(), move, request.replyTo()));
-            startQueued();
+            round.requested++;
+            round.window.add(new Transfer(++lastId, topic.get(), move, Optional.of(request.replyTo())));
         }
     }
 
-    /** Returns the leader according to the latest reports, or the preferred leader if none is reported. */
-    private int leaderOf(TopicMetadata topic, int partition) {
-        int found = topic.preferredLeader(partition);
-        for (LoadReport report : reports.values()) {
-            boolean isLeader = report.load().topics().stream()
-                    .filter(load -> load.topicId() == topic.id())
-                    .flatMap(load -> load.partitions().stream())
-                    .anyMatch(load -> load.partition() == partition);
-            if (isLeader && topic.replicas(partition).contains(report.load().brokerId())) {
-                found = report.load().brokerId();
-            }
-        }
-        return found;
-    }
-
-    /** Replies with the plan. The outcome of each transfer goes to the decision log. */
+    /** Replies with the plan. Its outcome goes to the decision log. */
     public void rebalance(ControllerCommand.RebalanceLeaders request, ClusterMetadata metadata, LiveBrokers live) {
         trackBrokerChanges(metadata, live);
         BalancerSettings settings =
                 automatic.get().orElse(BalancerSettings.DEFAULT).forManualRebalance();
-        if (hasPendingTransfers()) {
+        if (!round.window.isEmpty()) {
             request.replyTo().tell(new ControllerReply.Unavailable("leadership transfers are already in progress"));
             return;
         }
-        LeaderBalancer.Plan plan = plan(metadata, live, settings);
+        BalancerInput input = balancerInput(metadata, live);
+        LeaderBalancer.Plan plan = LeaderBalancer.plan(input, history, settings);
         if (plan.blockedReason().isPresent()) {
             request.replyTo()
                     .tell(new ControllerReply.Unavailable(plan.blockedReason().get()));
             return;
         }
-        request.replyTo().tell(new ControllerReply.LeadersPlanned(plan.moves(), plan.loads(), plan.loadsAfter()));
+        List<LeaderMove> listed =
+                plan.moves().stream().limit(LISTED_TRANSFERS_MAX).toList();
+        request.replyTo().tell(new ControllerReply.LeadersPlanned(listed, plan.loads(), plan.loadsAfter()));
         if (!request.dryRun()) {
-            enqueue(metadata, plan.moves());
+            enqueue(input, plan.moves());
         }
     }
 
     // Execution
 
-    private void startQueued() {
-        while (inProgress.size() < PARALLELISM && !queued.isEmpty()) {
-            Transfer next = queued.removeFirst();
-            long id = ++lastId;
-            inProgress.put(id, next);
-            actor.spawnAnonymous(LeaderTransferActor.create(
-                    id,
-                    replicas,
-                    next.topic,
-                    next.move.partition(),
-                    next.move.from(),
-                    next.move.to(),
-                    TRANSFER_TIMEOUT,
-                    resultReceiver));
+    private boolean start(Transfer transfer) {
+        LeaderMove move = transfer.move();
+        // A plan must not undo a transfer that an operator has requested since.
+        boolean isObsolete = round.cancelled
+                || round.attempted.contains(move.id())
+                || round.failuresByBroker.getOrDefault(move.from(), 0) >= FAILURES_PER_BROKER_MAX
+                || round.failuresByBroker.getOrDefault(move.to(), 0) >= FAILURES_PER_BROKER_MAX;
+        if (isObsolete && transfer.replyTo().isEmpty()) {
+            return false;
         }
+        round.attempted.add(move.id());
+        starter.start(transfer.id(), transfer.topic(), move);
+        return true;
     }
 
-    public void onTransferResult(LeaderTransferActor.Result transfer) {
-        Transfer done = inProgress.remove(transfer.id());
-        if (done == null) {
+    public void onTransferResult(LeaderTransferActor.Result result) {
+        round.window.end(result.id(), transfer -> report(transfer, result.failure()));
+        if (!round.window.isEmpty() || round.attempted.isEmpty()) {
             return;
         }
-        LeaderMove move = done.move;
-        Optional<TransferFailure> failure = transfer.failure();
+        if (round.planned > Math.min(LOGGED_TRANSFERS_MAX, round.done + round.failed)) {
+            outcomeLog.add("transfer " + round.planned + " leaders", round.done + " done, " + round.failed + " failed");
+        }
         // The cooldown also applies after a failed transfer.
-        history = history.withMoved(new PartitionKey(move.topicId(), move.partition()), nowMillis.getAsLong());
-        outcomeLog.add(
-                move + ": " + move.reason(),
-                failure.map(reason -> "broker " + move.to() + ": " + reason.text())
-                        .orElse("done"));
-        done.replyTo.tell(
-                failure.isPresent()
-                        ? new ControllerReply.LeaderNotTransferred(
-                                move.topic(), move.partition(), move.to(), failure.get())
-                        : new ControllerReply.LeaderTransferred(move.topic(), move.partition(), move.to()));
-        startQueued();
+        history = history.withMoved(round.attempted, nowMillis.getAsLong());
+        roundsEndedMillis.add(history.lastMoveMillis());
+        round = new Round();
+    }
+
+    private void report(Transfer transfer, Optional<TransferFailure> failure) {
+        LeaderMove move = transfer.move();
+        if (transfer.replyTo().isPresent()
+                || (failure.isPresent() ? round.failed : round.done) < LOGGED_TRANSFERS_MAX) {
+            outcomeLog.add(
+                    move + ": " + move.reason(),
+                    failure.map(reason -> "broker " + move.to() + ": " + reason.text())
+                            .orElse("done"));
+        }
+        if (transfer.replyTo().isPresent()) {
+            round.requested--;
+            ControllerReply reply = failure.isPresent()
+                    ? new ControllerReply.LeaderNotTransferred(move.topic(), move.partition(), move.to(), failure.get())
+                    : new ControllerReply.LeaderTransferred(move.topic(), move.partition(), move.to());
+            transfer.replyTo().get().tell(reply);
+        } else if (failure.isPresent()) {
+            round.failed++;
+            round.failuresByBroker.merge(move.from(), 1, Integer::sum);
+            round.failuresByBroker.merge(move.to(), 1, Integer::sum);
+        } else {
+            round.done++;
+        }
     }
 }

@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.common.pacing.Backoff;
+import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -42,6 +43,8 @@ public final class LeaderTransferActor extends AbstractBehavior<LeaderTransferAc
      */
     public record Result(long id, Optional<TransferFailure> failure) {}
 
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
     private final TimerScheduler<Command> timers;
     private final long id;
     private final PeerRouter replicas;
@@ -54,28 +57,18 @@ public final class LeaderTransferActor extends AbstractBehavior<LeaderTransferAc
     private int currentBroker;
     private TransferFailure lastFailure = TransferFailure.NO_LEADER;
 
-    /**
-     * Creates the actor's behavior.
-     *
-     * @param id echoed in the result
-     * @param first the broker to try first
-     * @param target the broker that should become the leader
-     */
-    static Behavior<Command> create(
-            long id,
-            PeerRouter replicas,
-            TopicMetadata topic,
-            int partition,
-            int first,
-            int target,
-            Duration timeout,
-            ActorRef<Result> replyTo) {
+    /** Returns a starter that runs each transfer in a child of {@code parent}, and must be called by that actor. */
+    public static LeaderBalanceManager.TransferStarter starter(
+            ActorContext<?> parent, PeerRouter replicas, ActorRef<Result> replyTo) {
+        return (id, topic, move) -> parent.spawnAnonymous(create(id, replicas, topic, move, replyTo));
+    }
+
+    private static Behavior<Command> create(
+            long id, PeerRouter replicas, TopicMetadata topic, LeaderMove move, ActorRef<Result> replyTo) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
-            timers.startSingleTimer(TimedOut.INSTANCE, timeout);
-            LeaderTransferActor transfer =
-                    new LeaderTransferActor(context, timers, id, replicas, topic, partition, target, replyTo);
-            transfer.sendTo(first);
-            return transfer;
+            timers.startSingleTimer(TimedOut.INSTANCE, TIMEOUT);
+            return new LeaderTransferActor(context, timers, id, replicas, topic, move.partition(), move.to(), replyTo)
+                    .sendTo(move.from());
         }));
     }
 

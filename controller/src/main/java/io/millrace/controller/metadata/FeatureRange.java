@@ -22,6 +22,9 @@ public record FeatureRange(int min, int max) {
     /** The level that adds quotas by client id, and quotas of request time and of partition changes (decision 062). */
     public static final int CLIENT_QUOTAS = 3;
 
+    /** The level at which brokers report only the changes in their load (decision 019). */
+    public static final int LOAD_UPDATES = 3;
+
     /** The level that adds defaults for topics, and the topic and group settings of Kafka 4.4 (decision 075). */
     public static final int KAFKA_4_4_SETTINGS = 3;
 

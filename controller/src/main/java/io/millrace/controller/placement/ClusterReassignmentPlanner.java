@@ -8,7 +8,6 @@ import io.millrace.controller.metadata.TopicMetadata;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -176,47 +175,8 @@ public final class ClusterReassignmentPlanner {
         return count;
     }
 
-    /**
-     * Returns the reassignments that may start now.
-     *
-     * @param alive the reachable brokers. A reassignment without a live majority of its replicas is stalled and does
-     *     not count against the limit.
-     * @param perBroker the limit on concurrent reassignments to or from one broker
-     */
-    public static List<PlannedReassignment> startable(
-            List<PlannedReassignment> moves, ClusterMetadata metadata, Set<Integer> alive, int perBroker) {
-        Map<Integer, Integer> inProgressCounts = new HashMap<>();
-        for (TopicMetadata topic : metadata.topics().values()) {
-            topic.reassignments().forEach((partition, reassignment) -> reassignment
-                    .target()
-                    .filter(target -> hasMajority(topic.replicas(partition), alive))
-                    .ifPresent(target -> affected(topic.replicas(partition), target)
-                            .forEach(broker -> inProgressCounts.merge(broker, 1, Integer::sum))));
-        }
-        List<PlannedReassignment> selected = new ArrayList<>();
-        for (PlannedReassignment move : moves) {
-            Set<Integer> affected = affected(move.from(), move.to());
-            boolean isInProgress = metadata.topic(move.topic())
-                    .flatMap(topic -> topic.target(move.partition()))
-                    .isPresent();
-            if (isInProgress
-                    || affected.stream().allMatch(broker -> inProgressCounts.getOrDefault(broker, 0) < perBroker)) {
-                affected.forEach(broker -> inProgressCounts.merge(broker, 1, Integer::sum));
-                selected.add(move);
-            }
-        }
-        return selected;
-    }
-
-    private static boolean hasMajority(List<Integer> replicas, Set<Integer> alive) {
+    static boolean hasMajority(List<Integer> replicas, Set<Integer> alive) {
         return replicas.stream().filter(alive::contains).count() > replicas.size() / 2;
-    }
-
-    private static Set<Integer> affected(List<Integer> from, List<Integer> to) {
-        Set<Integer> all = new HashSet<>(from);
-        all.addAll(to);
-        all.removeIf(broker -> from.contains(broker) && to.contains(broker));
-        return all;
     }
 
     private void planPartition(TopicMetadata topic, int partition) {

@@ -9,7 +9,9 @@ import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -36,7 +38,8 @@ import java.util.stream.Collectors;
  * to the rule above: they are made at the end even if the totals are even.
  *
  * <p>A broker with a full disk can give up replicas but receives none. A reassignment copies the whole replica, so
- * differences below half a replica are tolerated. Nothing is reassigned during a fault.
+ * differences below half a replica are tolerated. Unreachable brokers are left out, and so is every partition with a
+ * replica on one, because it has less redundancy to spare.
  *
  * <p>When no replica is left to move, preferred leaders are balanced by count and capacity, as in {@link Placement}
  * (see {@link PreferredLeaders}). That only reorders replicas and copies no data.
@@ -75,6 +78,10 @@ public final class ReplicaBalancer {
         public Plan {
             moves = List.copyOf(moves);
         }
+
+        public Plan blockedBy(String reason) {
+            return new Plan(List.of(), Optional.of(reason), before, before, false);
+        }
     }
 
     /** @param replicas the replicas in preferred leader order */
@@ -90,6 +97,10 @@ public final class ReplicaBalancer {
         final Optional<String> rack;
         /** The broker's partitions that may be reassigned. */
         final List<Partition> movable = new ArrayList<>();
+        /** Those that may move to each rack, by topic id. A rack's entry is computed on first use. */
+        final Map<Optional<String>, Map<Long, List<Partition>>> movableToRack = new HashMap<>();
+        /** Whether it had no step that spreads a topic. Only the next plan searches it again. */
+        boolean isSpread;
 
         double load;
         int replicas;
@@ -105,6 +116,14 @@ public final class ReplicaBalancer {
 
         int id() {
             return id;
+        }
+
+        /** Keeps a partition from moving twice in one plan. */
+        void pin(Partition partition) {
+            movable.remove(partition);
+            for (Map<Long, List<Partition>> byTopic : movableToRack.values()) {
+                byTopic.getOrDefault(partition.topic().id(), new ArrayList<>()).remove(partition);
+            }
         }
 
         double relativeLoad() {
@@ -132,7 +151,9 @@ public final class ReplicaBalancer {
     private final ClusterMetadata metadata;
     private final Set<Integer> full;
     private final ReplicaWeights weights;
-    private final NavigableMap<Integer, BrokerUsage> usageByBroker = new TreeMap<>();
+    /** In the order of the ids. */
+    private final Map<Integer, BrokerUsage> usageByBroker = new LinkedHashMap<>();
+
     private final TopicSpread topics = new TopicSpread(id -> Objects.requireNonNull(usageByBroker.get(id)).capacity);
     /** Whether any replica is being reassigned to another broker. */
     private boolean anyInProgress;
@@ -147,14 +168,16 @@ public final class ReplicaBalancer {
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int number = 0; number < topic.partitionCount(); number++) {
                 List<Integer> replicas = topic.targetReplicas(number);
-                anyInProgress |= !Set.copyOf(replicas).equals(Set.copyOf(topic.replicas(number)));
+                boolean isReassigning = topic.target(number).isPresent();
+                boolean isMovable = !isReassigning && usageByBroker.keySet().containsAll(replicas);
+                anyInProgress |= isReassigning && !Set.copyOf(replicas).equals(Set.copyOf(topic.replicas(number)));
                 Partition partition =
                         new Partition(topic, number, replicas, weights.of(new PartitionKey(topic.id(), number)));
                 for (int id : replicas) {
                     BrokerUsage usage = usageByBroker.get(id);
                     if (usage != null) {
                         account(usage, partition, replicas.get(0) == id, 1);
-                        if (topic.target(number).isEmpty()) {
+                        if (isMovable) {
                             usage.movable.add(partition);
                         }
                     }
@@ -172,14 +195,31 @@ public final class ReplicaBalancer {
      */
     public static Plan plan(
             ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, ReplicaWeights weights, int movesMax) {
-        ReplicaBalancer planner = new ReplicaBalancer(metadata, metadata.activeBrokers(), full, weights);
-        NavigableMap<Integer, Share> before = planner.shares();
-        Optional<String> blockedReason = planner.blockedReason(alive);
-        List<PlannedReassignment> moves = blockedReason.isPresent() ? List.of() : planner.moves(movesMax);
-        boolean recommended = !moves.isEmpty()
-                && (planner.anyRackViolation
-                        || before.values().stream().anyMatch(share -> Math.abs(share.relativeLoad() - 1) > THRESHOLD));
-        return new Plan(moves, blockedReason, before, planner.shares(), recommended);
+        Set<Integer> brokers = ClusterReassignmentPlanner.candidates(metadata, alive);
+        return new ReplicaBalancer(metadata, brokers, full, weights).plan(movesMax, false);
+    }
+
+    private Plan plan(int movesMax, boolean onlyIfRecommended) {
+        NavigableMap<Integer, Share> before = shares();
+        boolean isUneven = before.values().stream().anyMatch(share -> Math.abs(share.relativeLoad() - 1) > THRESHOLD);
+        Optional<String> blockedReason = metadata.draining().stream()
+                .filter(broker -> metadata.replicasOn(broker) > 0)
+                .findFirst()
+                .map(broker -> "broker " + broker + " is still being drained");
+        List<PlannedReassignment> moves = new ArrayList<>();
+        if (blockedReason.isEmpty()) {
+            spreadOverRacks(moves, movesMax);
+            if (isUneven || !onlyIfRecommended) {
+                balance(moves, movesMax);
+            }
+        }
+        return new Plan(moves, blockedReason, before, shares(), !moves.isEmpty() && (anyRackViolation || isUneven));
+    }
+
+    /** Returns a plan with the first reassignment if a rebalance is recommended. Otherwise it searches for none. */
+    public static Plan advise(ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, ReplicaWeights weights) {
+        Set<Integer> brokers = ClusterReassignmentPlanner.candidates(metadata, alive);
+        return new ReplicaBalancer(metadata, brokers, full, weights).plan(1, true);
     }
 
     /** Returns the share of every registered broker, including draining ones. */
@@ -187,22 +227,7 @@ public final class ReplicaBalancer {
         return new ReplicaBalancer(metadata, metadata.brokers().keySet(), Set.of(), weights).shares();
     }
 
-    private Optional<String> blockedReason(Set<Integer> alive) {
-        for (int broker : metadata.brokers().keySet()) {
-            boolean hasReplicas = metadata.replicasOn(broker) > 0;
-            if (!alive.contains(broker) && (hasReplicas || usageByBroker.containsKey(broker))) {
-                return Optional.of("broker " + broker + " cannot be reached");
-            }
-            if (hasReplicas && !usageByBroker.containsKey(broker)) {
-                return Optional.of("broker " + broker + " is still being drained");
-            }
-        }
-        return Optional.empty();
-    }
-
-    private List<PlannedReassignment> moves(int movesMax) {
-        List<PlannedReassignment> moves = new ArrayList<>();
-        spreadOverRacks(moves, movesMax);
+    private void balance(List<PlannedReassignment> moves, int movesMax) {
         while (moves.size() < movesMax) {
             Optional<Step> step = best(false).or(() -> best(true));
             if (step.isEmpty()) {
@@ -211,10 +236,10 @@ public final class ReplicaBalancer {
             moves.add(applyMove(step.get()));
         }
         // A replica in transit may be moved again once it arrives, so reordering before then could be wasted.
-        if (moves.size() < movesMax && !anyInProgress) {
+        // It would also be wasted while the partitions of an unreachable broker are left out.
+        if (moves.size() < movesMax && !anyInProgress && usageByBroker.keySet().equals(metadata.activeBrokers())) {
             balancePreferredLeaders(moves, movesMax);
         }
-        return moves;
     }
 
     /** Fixes at most one rack violation per partition. Further ones are left to the next plan. */
@@ -337,6 +362,9 @@ public final class ReplicaBalancer {
         List<BrokerUsage> byLoad = new ArrayList<>(usageByBroker.values());
         byLoad.sort(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id));
         for (int from = byLoad.size() - 1; from >= 0; from--) {
+            if (forTopic && byLoad.get(from).isSpread) {
+                continue;
+            }
             for (int to = 0; to < (forTopic ? byLoad.size() : from); to++) {
                 Optional<Step> step = full.contains(byLoad.get(to).id)
                         ? Optional.empty()
@@ -345,14 +373,18 @@ public final class ReplicaBalancer {
                     return step;
                 }
             }
+            byLoad.get(from).isSpread |= forTopic;
         }
         return Optional.empty();
     }
 
     private Optional<Step> best(BrokerUsage from, BrokerUsage to, boolean forTopic) {
         double margin = MARGIN * weights.mean() / Math.max(from.capacity, to.capacity);
+        if (!forTopic && to.relativeLoadWith(1) > from.relativeLoad() - margin) {
+            return Optional.empty(); // No replica weighs less than 1.
+        }
         Step best = null;
-        for (Partition partition : from.movable) {
+        for (Partition partition : candidates(from, to, forTopic)) {
             double weight = partition.weight();
             boolean evensTotals = to.relativeLoadWith(weight) <= from.relativeLoad() - margin
                     && from.relativeLoadWith(-weight) >= to.relativeLoad();
@@ -361,8 +393,7 @@ public final class ReplicaBalancer {
             }
             TopicSpread.Effect effect = topics.effectOf(partition.topic().id(), from.id, to.id, weight);
             boolean spreads = effect == TopicSpread.Effect.SPREADS;
-            if ((forTopic ? !spreads : effect == TopicSpread.Effect.CONCENTRATES)
-                    || replicasInRackOf(to, from, partition) > replicasInRackOf(from, from, partition)) {
+            if (forTopic ? !spreads : effect == TopicSpread.Effect.CONCENTRATES) {
                 continue;
             }
             // This is half the reduction in the sum of squares.
@@ -381,16 +412,28 @@ public final class ReplicaBalancer {
         return Optional.ofNullable(best);
     }
 
+    /** Returns the partitions whose rack spread allows a move between these brokers. */
+    private List<Partition> candidates(BrokerUsage from, BrokerUsage to, boolean forTopic) {
+        Map<Long, List<Partition>> byTopic = from.movableToRack.computeIfAbsent(to.rack, rack -> from.movable.stream()
+                .filter(it -> replicasInRackOf(to, from, it) <= replicasInRackOf(from, from, it))
+                .collect(Collectors.groupingBy(it -> it.topic().id(), LinkedHashMap::new, Collectors.toList())));
+        List<Partition> candidates = new ArrayList<>();
+        byTopic.forEach((topic, partitions) -> {
+            if (!forTopic || topics.spreadsByCount(topic, from.id, to.id)) {
+                candidates.addAll(partitions);
+            }
+        });
+        return candidates;
+    }
+
     /** Counts the partition's replicas in a broker's rack, excluding the one that is leaving. */
-    private long replicasInRackOf(BrokerUsage broker, BrokerUsage leaving, Partition partition) {
-        return broker.rack.isEmpty()
-                ? 0
-                : partition.replicas().stream()
-                        .filter(other -> other != leaving.id
-                                && metadata.broker(other)
-                                        .flatMap(BrokerRegistration::rack)
-                                        .equals(broker.rack))
-                        .count();
+    private int replicasInRackOf(BrokerUsage broker, BrokerUsage leaving, Partition partition) {
+        int count = 0;
+        for (int id : partition.replicas()) {
+            Optional<String> rack = Objects.requireNonNull(usageByBroker.get(id)).rack;
+            count += id != leaving.id && rack.isPresent() && rack.equals(broker.rack) ? 1 : 0;
+        }
+        return count;
     }
 
     private PlannedReassignment applyMove(Step step) {
@@ -420,7 +463,7 @@ public final class ReplicaBalancer {
         partition.replicas().stream()
                 .map(usageByBroker::get)
                 .filter(Objects::nonNull)
-                .forEach(usage -> usage.movable.remove(partition));
+                .forEach(usage -> usage.pin(partition));
         return move(partition, target, reason);
     }
 

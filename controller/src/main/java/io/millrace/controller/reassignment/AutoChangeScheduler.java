@@ -1,5 +1,6 @@
 package io.millrace.controller.reassignment;
 
+import io.millrace.controller.balance.ClusterLoad;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.liveness.BrokerDowntimeTracker;
 import io.millrace.controller.liveness.LiveBrokers;
@@ -22,7 +23,7 @@ public final class AutoChangeScheduler {
     private static final long NO_PROPOSAL = 0;
 
     private final Supplier<ControllerSettings.ReassignmentSettings> settings;
-    private final ReplicaBalanceManager replicaBalance;
+    private final AutoReassignments reassignments;
     private final ToLongFunction<MetadataCommand> proposer;
     private final LongSupplier monotonicMillis;
     private final BrokerDowntimeTracker downBrokers = new BrokerDowntimeTracker();
@@ -39,10 +40,11 @@ public final class AutoChangeScheduler {
     public AutoChangeScheduler(
             Supplier<ControllerSettings.ReassignmentSettings> settings,
             ReplicaBalanceManager replicaBalance,
+            ClusterLoad load,
             ToLongFunction<MetadataCommand> proposer,
             LongSupplier monotonicMillis) {
         this.settings = settings;
-        this.replicaBalance = replicaBalance;
+        this.reassignments = new AutoReassignments(replicaBalance, load);
         this.proposer = proposer;
         this.monotonicMillis = monotonicMillis;
     }
@@ -69,12 +71,11 @@ public final class AutoChangeScheduler {
         checkDue = false;
         ControllerSettings.ReassignmentSettings limits = settings.get();
         Set<Integer> lost = downBrokers.downForAtLeast(limits.replacementDelay().toMillis());
-        AutoReassignments.next(metadata, liveBrokers.get(), lost, limits, replicaBalance)
-                .ifPresent(step -> {
-                    description = step.description();
-                    proposedAtMillis = monotonicMillis.getAsLong();
-                    inFlightId = proposer.applyAsLong(step.command());
-                });
+        reassignments.next(metadata, liveBrokers.get(), lost, limits).ifPresent(step -> {
+            description = step.description();
+            proposedAtMillis = monotonicMillis.getAsLong();
+            inFlightId = proposer.applyAsLong(step.command());
+        });
     }
 
     public boolean hasInFlight() {

@@ -4,6 +4,7 @@ import io.millrace.controller.Controller;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.balance.Memo;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -17,6 +18,7 @@ import io.millrace.controller.placement.ReplicaWeights;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 
 /**
@@ -26,7 +28,7 @@ import java.util.function.Supplier;
  * can resume it. That controller learns the partition weights from new load reports.
  */
 public final class ReplicaBalanceManager {
-    /** Enough to show the outcome of a plan. */
+    /** Enough to show the outcome of a plan. A larger rebalance takes several plans. */
     private static final int MOVES_MAX = 1_000;
 
     /**
@@ -35,6 +37,10 @@ public final class ReplicaBalanceManager {
      */
     private static final int RECOMMENDED_CYCLES = 6;
 
+    /** The cycles for which the same brokers must be down before the others are balanced. A restart takes fewer. */
+    private static final int SETTLE_CYCLES = 6;
+
+    private final Memo<ReplicaBalancer.Plan> advice = new Memo<>();
     private final Supplier<ControllerSettings.ReassignmentSettings> settings;
 
     /**
@@ -47,6 +53,8 @@ public final class ReplicaBalanceManager {
     /** Whether the latest check found nothing left to do. */
     private boolean isDone;
 
+    private Set<Integer> lastAlive = Set.of();
+    private int settledCycles;
     private int recommendedCycles;
     /** What blocked rebalancing in the latest cycle, if anything. */
     private Optional<String> blockedReason = Optional.empty();
@@ -62,6 +70,7 @@ public final class ReplicaBalanceManager {
     public void reset() {
         weights = Optional.empty();
         isDone = false;
+        settledCycles = 0;
         recommendedCycles = 0;
     }
 
@@ -77,8 +86,7 @@ public final class ReplicaBalanceManager {
 
     /** Returns the plan for a dry run. */
     public ControllerReply dryRun(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights currentWeights) {
-        ReplicaBalancer.Plan plan =
-                ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, MOVES_MAX);
+        ReplicaBalancer.Plan plan = plan(metadata, live, currentWeights, MOVES_MAX);
         return plan.blockedReason().isPresent()
                 ? rejection(plan.blockedReason().get())
                 : toReply(plan, metadata, metadata.rebalancing());
@@ -91,8 +99,7 @@ public final class ReplicaBalanceManager {
             LiveBrokers live,
             ReplicaWeights currentWeights) {
         boolean starts = mode == ControllerCommand.RebalanceReplicas.Mode.START;
-        ReplicaBalancer.Plan plan =
-                ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, starts ? MOVES_MAX : 0);
+        ReplicaBalancer.Plan plan = plan(metadata, live, currentWeights, starts ? MOVES_MAX : 0);
         if (starts && plan.blockedReason().isPresent()) {
             return new ControllerResult.Respond(rejection(plan.blockedReason().get()));
         }
@@ -117,7 +124,13 @@ public final class ReplicaBalanceManager {
     }
 
     public void cycle(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights currentWeights) {
-        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, 1);
+        settledCycles = live.ids().equals(lastAlive) ? Math.min(settledCycles + 1, SETTLE_CYCLES) : 0;
+        lastAlive = live.ids();
+        ReplicaBalancer.Plan advised = advice.get(
+                List.of(currentWeights, live, metadata.brokers(), metadata.draining(), metadata.topics()),
+                () -> ReplicaBalancer.advise(metadata, live.ids(), live.fullDisks(), currentWeights));
+        ReplicaBalancer.Plan plan =
+                settlingReason(metadata, live).map(advised::blockedBy).orElse(advised);
         recommendedCycles = plan.recommended() && !metadata.rebalancing() ? recommendedCycles + 1 : 0;
         if (weights.isEmpty() || !metadata.rebalancing()) {
             weights = Optional.of(currentWeights);
@@ -125,6 +138,24 @@ public final class ReplicaBalanceManager {
         blockedReason = plan.blockedReason();
         balanceStatus =
                 plan.recommended() ? "unbalanced: " + plan.moves().get(0).reason() : "balanced";
+    }
+
+    private ReplicaBalancer.Plan plan(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights by, int movesMax) {
+        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), by, movesMax);
+        return settlingReason(metadata, live).map(plan::blockedBy).orElse(plan);
+    }
+
+    private Optional<String> settlingReason(ClusterMetadata metadata, LiveBrokers live) {
+        boolean isSettled = settledCycles == SETTLE_CYCLES && live.ids().equals(lastAlive);
+        return metadata.activeBrokers().stream()
+                .filter(broker -> !isSettled && !live.contains(broker))
+                .findFirst()
+                .map(broker -> "broker " + broker + " cannot be reached and may only be restarting");
+    }
+
+    /** Returns the state that {@link #next} depends on, apart from the brokers and topics. */
+    List<?> conditions(ClusterMetadata metadata, LiveBrokers live) {
+        return metadata.rebalancing() ? List.of(weights, settlingReason(metadata, live)) : List.of();
     }
 
     /** Returns the next reassignments, most important first. There may be more than the concurrency limit allows. */
@@ -140,7 +171,7 @@ public final class ReplicaBalanceManager {
         }
         int limit =
                 settings.get().perBrokerMax() * Math.max(1, metadata.brokers().size());
-        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), weights.get(), limit);
+        ReplicaBalancer.Plan plan = plan(metadata, live, weights.get(), Math.min(limit, MOVES_MAX));
         isDone = rollbacks.isEmpty()
                 && plan.blockedReason().isEmpty()
                 && plan.moves().isEmpty();

@@ -20,7 +20,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -47,12 +46,12 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void leadershipReturnsToThePreferredLeaderInBatchesAfterARestart() {
+    void leadershipReturnsToThePreferredLeaderInOnePlanAfterARestart() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 24, 3);
         cluster.restart(2);
         LeaderBalancer.Plan first = plan(cluster.balancerInput(id -> 0));
         assertThat(first.moves())
-                .hasSize(3)
+                .hasSize(8)
                 .allMatch(move -> move.to() == 2 && cluster.topic().preferredLeader(move.partition()) == 2);
         assertThat(first.moves().get(0).reason())
                 .isEqualTo("broker 1 is at 150% of the mean load, broker 2 at 0% (preferred leader)");
@@ -95,7 +94,7 @@ class LeaderBalancerTest {
         cluster.restart(2);
         BalanceHistory history = SETTLED;
         for (PartitionKey id : cluster.partitions()) {
-            history = history.withMoved(id, cluster.nowMillis - 1);
+            history = history.withMoved(Set.of(id), cluster.nowMillis - MINUTE);
         }
         assertThat(LeaderBalancer.plan(cluster.balancerInput(id -> 0), history, SETTINGS)
                         .moves())
@@ -103,7 +102,7 @@ class LeaderBalancerTest {
         cluster.nowMillis += SETTINGS.cooldownMillis();
         assertThat(LeaderBalancer.plan(cluster.balancerInput(id -> 0), history, SETTINGS)
                         .moves())
-                .hasSize(3);
+                .hasSize(4);
     }
 
     @Example
@@ -181,6 +180,21 @@ class LeaderBalancerTest {
         assertThat(plan(cluster.balancerInput(id -> 0)).moves()).isNotEmpty().allMatch(move -> move.to() == 2);
     }
 
+    @Example
+    void onlyAFewBusyPartitionsLeaveTheirPreferredLeaderInOnePlan() {
+        SimulatedLeaders cluster = new SimulatedLeaders(3, 60, 3);
+        BalancerInput input = cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 5_000_000 : 0);
+        assertThat(plan(input).moves()).hasSize(SETTINGS.movesMax());
+    }
+
+    @Example
+    void liveBrokersAreBalancedWhileOneIsDown() {
+        SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
+        cluster.leaders.replaceAll((id, leader) -> 1);
+        cluster.alive.remove(2);
+        assertThat(plan(cluster.balancerInput(id -> 0)).moves()).hasSize(6).allMatch(move -> move.to() == 3);
+    }
+
     // Blocking conditions
 
     @Example
@@ -188,10 +202,6 @@ class LeaderBalancerTest {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         cluster.restart(2);
         BalancerInput now = cluster.balancerInput(id -> 0);
-
-        BalancerInput brokerDown = new BalancerInput(
-                now.metadata(), new TreeSet<>(Set.of(1, 3)), Set.of(), now.reports(), now.nowMillis());
-        assertThat(plan(brokerDown).blockedReason()).contains("broker 2 cannot be reached");
 
         TreeMap<Integer, LoadReport> withoutOne = new TreeMap<>(now.reports());
         withoutOne.remove(3);
@@ -208,7 +218,8 @@ class LeaderBalancerTest {
         assertThat(LeaderBalancer.plan(now, SETTLED.withBrokersChanged(now.nowMillis() - 29_999), SETTINGS)
                         .blockedReason())
                 .contains("a broker joined or left recently");
-        assertThat(LeaderBalancer.plan(now, SETTLED.withMoved(new PartitionKey(99, 0), now.nowMillis()), SETTINGS)
+        assertThat(LeaderBalancer.plan(
+                                now, SETTLED.withMoved(Set.of(new PartitionKey(99, 0)), now.nowMillis()), SETTINGS)
                         .blockedReason())
                 .contains("broker 1 has not reported its load recently");
 
@@ -242,7 +253,7 @@ class LeaderBalancerTest {
     // Properties
 
     @Property(tries = 500)
-    void transfersAreBoundedValidAndImproveTheBalance(@ForAll long seed) {
+    void transfersAreValidAndImproveTheBalance(@ForAll long seed) {
         Random random = new Random(seed);
         int brokers = 1 + random.nextInt(6);
         SimulatedLeaders cluster =
@@ -259,7 +270,7 @@ class LeaderBalancerTest {
 
         assertThat(plan).isEqualTo(plan(input));
         assertThat(plan.blockedReason()).isEmpty();
-        assertThat(plan.moves()).hasSizeLessThanOrEqualTo(SETTINGS.movesMax());
+
         assertThat(new HashSet<>(plan.moves().stream().map(LeaderMove::id).toList()))
                 .hasSameSizeAs(plan.moves());
         double before = sumOfSquares(plan.loads().values());
@@ -305,7 +316,7 @@ class LeaderBalancerTest {
             history = plan.history();
             for (LeaderMove move : plan.moves()) {
                 cluster.applyTransfer(move);
-                history = history.withMoved(move.id(), cluster.nowMillis - 1);
+                history = history.withMoved(Set.of(move.id()), cluster.nowMillis - 1);
                 moved.computeIfAbsent(move.id(), id -> new ArrayList<>()).add(cluster.nowMillis);
                 moves.add(cluster.nowMillis - startMillis);
             }

@@ -5,6 +5,7 @@ import static io.millrace.controller.Samples.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.Samples;
+import io.millrace.controller.balance.ClusterLoad;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -62,8 +63,12 @@ class ClusterReassignmentPlannerTest {
 
     private static List<PlannedReassignment> startable(
             ClusterMetadata metadata, Set<Integer> alive, Set<Integer> lost) {
-        return ClusterReassignmentPlanner.startable(
-                ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost).moves(), metadata, alive, PER_BROKER);
+        return new ReassignmentWindow(new ClusterLoad(), PER_BROKER, 0)
+                .startable(
+                        ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost)
+                                .moves(),
+                        metadata,
+                        alive);
     }
 
     @Test
@@ -315,7 +320,7 @@ class ClusterReassignmentPlannerTest {
                     .isEqualTo(plan);
             checkThatEachGoesToTheEmptiest(metadata, plan.moves(), new TreeSet<>(stay));
             List<PlannedReassignment> startable =
-                    ClusterReassignmentPlanner.startable(plan.moves(), metadata, alive, PER_BROKER);
+                    new ReassignmentWindow(new ClusterLoad(), PER_BROKER, 0).startable(plan.moves(), metadata, alive);
             for (PlannedReassignment move : startable) {
                 assertThat(move.to())
                         .doesNotHaveDuplicates()

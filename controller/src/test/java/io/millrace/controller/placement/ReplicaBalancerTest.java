@@ -182,12 +182,13 @@ class ReplicaBalancerTest {
     }
 
     @Example
-    void nothingIsReassignedDuringAFaultOrADrain() {
+    void partitionsOfADownBrokerStayAndADrainBlocksAll() {
         ClusterMetadata metadata = apply(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 12, 2), register(1, 4));
 
         assertThat(ReplicaBalancer.plan(metadata, Set.of(1, 2, 4), Set.of(), ReplicaWeights.UNIFORM, ALL)
-                        .blockedReason())
-                .contains("broker 3 cannot be reached");
+                        .moves())
+                .isNotEmpty()
+                .noneMatch(move -> move.from().contains(3) || move.to().contains(3));
         ClusterMetadata draining = apply(metadata, new MetadataCommand.SetBrokerState(1, 3, BrokerState.DRAINING));
         assertThat(plan(draining).blockedReason()).contains("broker 3 is still being drained");
         assertThat(plan(draining).moves()).isEmpty();

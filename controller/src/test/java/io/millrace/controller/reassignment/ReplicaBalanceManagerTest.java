@@ -46,9 +46,9 @@ class ReplicaBalanceManagerTest {
     }
 
     @Test
-    void rebalanceIsRejectedAsNonRetriableWhileABrokerIsDown() {
-        ControllerReply rejected =
-                new ControllerReply.Rejected("replicas cannot be rebalanced while broker 4 cannot be reached");
+    void rebalanceIsRejectedAsNonRetriableWhileABrokerMayBeRestarting() {
+        ControllerReply rejected = new ControllerReply.Rejected(
+                "replicas cannot be rebalanced while broker 4 cannot be reached and may only be restarting");
         LiveBrokers without4 = live(1, 2, 3);
         assertThat(balance.dryRun(idle, without4, withBusy(1))).isEqualTo(rejected);
         assertThat(balance.decide(Mode.START, idle, without4, withBusy(1)))

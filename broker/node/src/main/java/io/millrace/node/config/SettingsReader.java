@@ -117,6 +117,7 @@ final class SettingsReader {
                 new ControllerSettings.ReassignmentSettings(
                         ControllerSettings.DEFAULT.reassignments().checkInterval(),
                         config.integer("reassignment.max-per-broker"),
+                        reassignmentThrottle(),
                         config.duration("replica-replacement-delay"),
                         config.string("replica-rebalance").equals("auto"),
                         quorumSize()),

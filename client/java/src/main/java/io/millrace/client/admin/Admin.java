@@ -205,11 +205,11 @@ public interface Admin {
     void transferLeader(String topic, int partition, int broker);
 
     /**
-     * Balances leadership across brokers by partition count and load, with all transfers at once. Returns when the
-     * transfers have started.
+     * Balances leadership across brokers by partition count and load, in one plan. Returns when the first transfers
+     * have started.
      *
      * @param dryRun if true, only computes the result and changes nothing
-     * @return the planned transfers
+     * @return the first 1,000 planned transfers
      * @throws MillraceException CONTROLLER_UNAVAILABLE, also while a fault suspends leader balancing, or a common error
      */
     LeaderRebalancePlan rebalanceLeaders(boolean dryRun);

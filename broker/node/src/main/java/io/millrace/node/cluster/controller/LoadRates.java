@@ -1,22 +1,31 @@
 package io.millrace.node.cluster.controller;
 
 import io.millrace.controller.balance.PartitionLoad;
-import io.millrace.controller.balance.TopicLoad;
+import io.millrace.controller.balance.ReportedLoad;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.routing.ReplicaId;
-import java.util.ArrayList;
+import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 
-/** The conversion of the counters of locally led partitions into rates. */
-public final class LoadRates {
-    private Map<ReplicaId, PartitionRates> ratesByReplica = new HashMap<>();
+/**
+ * The conversion of the counters of locally led partitions into rates. A sample only compares two counters of an idle
+ * partition, and allocates nothing for it.
+ */
+final class LoadRates {
+    /** Retention and compaction change the size of an idle partition, so it is read once in this many samples. */
+    private static final int SAMPLES_PER_REFRESH = 12;
+
+    private final ReportedLoad reported;
+    private final Map<ReplicaId, PartitionRates> ratesByReplica = new HashMap<>();
+    private long samples;
+    private long previousSampleNanos;
 
     /** The rates of one partition since this broker became its leader. */
-    private static final class PartitionRates {
+    private final class PartitionRates {
+        private final PartitionKey key;
+        private final LoadMeter meter;
         private final MovingRate in = new MovingRate();
         private final MovingRate out = new MovingRate();
         private final MovingRate requestRate = new MovingRate();
@@ -24,54 +33,80 @@ public final class LoadRates {
         private long bytesOut;
         private long requests;
         private long atNanos;
+        private int lagging;
+        private boolean idle;
+        private long lastSample;
 
-        PartitionRates(LoadMeter meter, long nowNanos) {
-            remember(meter, nowNanos);
+        PartitionRates(ReplicaId replica, LoadMeter meter, long nowNanos) {
+            this.key = new PartitionKey(replica.topicId(), replica.partition());
+            this.meter = meter;
+            this.atNanos = nowNanos;
         }
 
-        private void remember(LoadMeter meter, long nowNanos) {
-            bytesIn = meter.bytesIn();
-            bytesOut = meter.bytesOut();
-            requests = meter.requests();
-            atNanos = nowNanos;
+        void sample(long nowNanos) {
+            lastSample = samples;
+            if (idle
+                    && meter.requests() == requests
+                    && meter.laggingMembers() == lagging
+                    && samples % SAMPLES_PER_REFRESH != 0) {
+                return;
+            }
+            if (idle) {
+                advance(bytesIn, bytesOut, requests, previousSampleNanos); // The skipped samples had no traffic.
+            }
+            advance(meter.bytesIn(), meter.bytesOut(), meter.requests(), nowNanos);
+            lagging = meter.laggingMembers();
+            PartitionLoad load = new PartitionLoad(
+                    key.partition(),
+                    meter.sizeBytes(),
+                    lagging,
+                    Math.round(in.perSecond()),
+                    Math.round(out.perSecond()),
+                    Math.round(requestRate.perSecond()));
+            idle = load.bytesInPerSecond() + load.bytesOutPerSecond() + load.requestsPerSecond() == 0;
+            reported.put(key, load);
         }
 
-        void update(LoadMeter meter, long nowNanos) {
+        private void advance(long totalIn, long totalOut, long totalRequests, long nowNanos) {
             double seconds = (nowNanos - atNanos) / 1e9;
             if (seconds > 0) {
-                in.add(meter.bytesIn() - bytesIn, seconds);
-                out.add(meter.bytesOut() - bytesOut, seconds);
-                requestRate.add(meter.requests() - requests, seconds);
-                remember(meter, nowNanos);
+                in.add(totalIn - bytesIn, seconds);
+                out.add(totalOut - bytesOut, seconds);
+                requestRate.add(totalRequests - requests, seconds);
             }
+            bytesIn = totalIn;
+            bytesOut = totalOut;
+            requests = totalRequests;
+            atNanos = nowNanos;
         }
     }
 
+    LoadRates(ReportedLoad reported) {
+        this.reported = reported;
+    }
+
     /**
-     * Returns the locally led partitions with their rates, updated by the traffic since the previous call.
+     * Updates the reported load with the locally led partitions and their traffic since the previous call.
      *
      * @param nowNanos the current monotonic time
      */
-    public List<TopicLoad> sample(LedPartitions led, long nowNanos) {
-        Map<ReplicaId, PartitionRates> current = new HashMap<>();
-        Map<Long, List<PartitionLoad>> byTopic = new TreeMap<>();
+    void sample(LedPartitions led, long nowNanos) {
+        samples++;
         led.forEach((replica, meter) -> {
-            PartitionRates known = ratesByReplica.get(replica);
-            PartitionRates rates = known == null ? new PartitionRates(meter, nowNanos) : known;
-            rates.update(meter, nowNanos);
-            current.put(replica, rates);
-            byTopic.computeIfAbsent(replica.topicId(), topic -> new ArrayList<>())
-                    .add(new PartitionLoad(
-                            replica.partition(),
-                            meter.sizeBytes(),
-                            meter.laggingMembers(),
-                            Math.round(rates.in.perSecond()),
-                            Math.round(rates.out.perSecond()),
-                            Math.round(rates.requestRate.perSecond())));
+            PartitionRates rates = ratesByReplica.get(replica);
+            if (rates == null || !rates.meter.equals(meter)) { // A restarted replica counts from zero.
+                rates = new PartitionRates(replica, meter, nowNanos);
+                ratesByReplica.put(replica, rates);
+            }
+            rates.sample(nowNanos);
         });
-        ratesByReplica = current;
-        List<TopicLoad> topics = new ArrayList<>();
-        byTopic.forEach((topic, partitions) -> topics.add(new TopicLoad(topic, partitions)));
-        return topics;
+        for (var all = ratesByReplica.values().iterator(); all.hasNext(); ) {
+            PartitionRates rates = all.next();
+            if (rates.lastSample != samples) {
+                reported.remove(rates.key);
+                all.remove();
+            }
+        }
+        previousSampleNanos = nowNanos;
     }
 }

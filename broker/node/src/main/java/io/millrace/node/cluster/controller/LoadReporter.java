@@ -4,9 +4,14 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.controller.api.ControllerCommand;
-import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.balance.LoadUpdate;
+import io.millrace.controller.balance.ReportedLoad;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.metrics.LedPartitions;
 import java.time.Duration;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
@@ -14,9 +19,10 @@ import java.util.function.LongSupplier;
 public final class LoadReporter {
     private LoadReporter() {}
 
-    /** Triggers a report. */
-    public enum Tick {
-        INSTANCE
+    public enum Command {
+        REPORT,
+        /** The controller is new, or has missed an update. */
+        REPORT_ALL
     }
 
     /**
@@ -25,21 +31,34 @@ public final class LoadReporter {
      * @param diskFull whether local leaders reject writes for lack of disk space
      * @param monotonicNanos a monotonic clock
      */
-    public static Behavior<Tick> create(
+    public static Behavior<Command> create(
             int brokerId,
             LedPartitions led,
             BooleanSupplier diskFull,
+            MetadataView metadata,
             ActorRef<ControllerCommand> controller,
             Duration interval,
             LongSupplier monotonicNanos) {
-        return Behaviors.withTimers(timers -> {
-            timers.startTimerWithFixedDelay(Tick.INSTANCE, interval);
-            LoadRates rates = new LoadRates();
-            return Behaviors.receiveMessage(tick -> {
-                controller.tell(new ControllerCommand.ReportLoad(new BrokerLoad(
-                        brokerId, diskFull.getAsBoolean(), rates.sample(led, monotonicNanos.getAsLong()))));
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
+            timers.startTimerWithFixedDelay(Command.REPORT, interval);
+            ActorRef<ControllerReply> replyTo =
+                    context.messageAdapter(ControllerReply.class, reply -> Command.REPORT_ALL);
+            ReportedLoad reported =
+                    new ReportedLoad(brokerId, ThreadLocalRandom.current().nextLong());
+            LoadRates rates = new LoadRates(reported);
+            return Behaviors.receiveMessage(command -> {
+                if (command == Command.REPORT) {
+                    rates.sample(led, monotonicNanos.getAsLong());
+                }
+                boolean incremental = metadata.current().featureLevel() >= FeatureRange.LOAD_UPDATES;
+                LoadUpdate update =
+                        reported.nextUpdate(!incremental || command == Command.REPORT_ALL, diskFull.getAsBoolean());
+                controller.tell(
+                        incremental
+                                ? new ControllerCommand.UpdateLoad(update, replyTo)
+                                : new ControllerCommand.ReportLoad(update.changed()));
                 return Behaviors.same();
             });
-        });
+        }));
     }
 }

@@ -42,7 +42,8 @@ public final class ControllerProxy {
     synchronized void send(ControllerCommand command) {
         if (controller.isPresent()) {
             deliver(controller.get(), command);
-        } else if (!(command instanceof ControllerCommand.ReportLoad)) {
+        } else if (!(command instanceof ControllerCommand.ReportLoad
+                || command instanceof ControllerCommand.UpdateLoad)) {
             long deadlineMillis = monotonicMillis.getAsLong()
                     + (command instanceof ControllerCommand.Request request
                             ? request.timeoutMillis()
