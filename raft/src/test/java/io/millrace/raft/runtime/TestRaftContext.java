@@ -10,7 +10,7 @@ import io.millrace.raft.transport.PeerTransport;
 import java.util.function.LongSupplier;
 
 /** The resources of a member in a test, without metrics. */
-record TestRaftContext(
+public record TestRaftContext(
         Disk disk,
         OpenLogs openLogs,
         RaftSettings raft,
