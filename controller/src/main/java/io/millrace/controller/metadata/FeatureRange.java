@@ -25,6 +25,9 @@ public record FeatureRange(int min, int max) {
     /** The level that adds defaults for topics, and the topic and group settings of Kafka 4.4 (decision 075). */
     public static final int KAFKA_4_4_SETTINGS = 3;
 
+    /** The level at which a snapshot of the metadata may exceed 64 MiB (decision 010). */
+    public static final int LARGE_SNAPSHOTS = 3;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 3);
 

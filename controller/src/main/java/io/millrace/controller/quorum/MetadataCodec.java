@@ -1,5 +1,12 @@
 package io.millrace.controller.quorum;
 
+import java.io.UncheckedIOException;
+import java.io.OutputStreamWriter;
+import com.fasterxml.jackson.databind.ObjectReader;
+import com.fasterxml.jackson.core.util.ByteArrayBuilder;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.annotation.JsonAppend;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -73,7 +80,8 @@ public final class MetadataCodec {
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .addModule(new Jdk8Module())
-            .addMixIn(TopicMetadata.class, OptionalOwner.class)
+            .addMixIn(ClusterMetadata.class, Versioned.class)
+.addMixIn(TopicMetadata.class, OptionalOwner.class)
             .addMixIn(MetadataCommand.class, OptionalOwner.class)
             .addMixIn(BrokerRegistration.class, OptionalListeners.class)
             .addMixIn(Quota.class, OptionalLimits.class)
@@ -91,7 +99,14 @@ public final class MetadataCodec {
             .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
             .build();
 
+    /** Reads one value in the middle of a document. */
+    private static final ObjectReader PART = JSON.reader().without(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+
     private MetadataCodec() {}
+
+    /** The mix-in that writes the version before the fields of a snapshot. */
+    @JsonAppend(prepend = true, attrs = @JsonAppend.Attr(VERSION_FIELD))
+    private interface Versioned {}
 
     /** The mix-in that omits a topic's empty owner, which gives the format of 1.0.0. */
     private interface OptionalOwner {
@@ -175,10 +190,14 @@ public final class MetadataCodec {
      * <pre>{@code {"v":2,"clusterId":"6f9619ff","controllerEpoch":3,"controllerId":1,"brokers":{…},"topics":{…},"appliedIndex":99}}</pre>
      */
     public static Payload encodeState(ClusterMetadata metadata) {
-        ObjectNode state = JSON.createObjectNode();
-        state.put(VERSION_FIELD, VERSION);
-        state.setAll((ObjectNode) JSON.valueToTree(metadata));
-        return Payload.wrap(state.toString().getBytes(StandardCharsets.UTF_8));
+        ByteArrayBuilder bytes = new ByteArrayBuilder();
+        try {
+            // Jackson's own UTF-8 output would escape surrogate pairs, and so change the bytes of earlier releases.
+            JSON.writer().withAttribute(VERSION_FIELD, VERSION).writeValue(new OutputStreamWriter(bytes, StandardCharsets.UTF_8), metadata);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return Payload.wrap(bytes.toByteArray());
     }
 
     /**
@@ -187,11 +206,9 @@ public final class MetadataCodec {
      * @throws MetadataFormatException if the payload was not produced by {@code encodeState}
      */
     static ClusterMetadata decodeState(Payload payload) {
-        try {
-            JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-            ObjectNode state = withoutVersion(tree);
-            state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
-            state.path("topics").forEach(MetadataCodec::addAbsentOwner);
+        try (JsonParser parser = JSON.createParser(payload.array(), payload.arrayOffset(), payload.sizeBytes())) {
+            ObjectNode state = withoutVersion(readState(parser));
+state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
             state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
             if (state.get("security") instanceof ObjectNode security) {
                 security.putIfAbsent("revoked", JSON.createArrayNode()); // omitted if it is empty
@@ -200,6 +217,36 @@ public final class MetadataCodec {
             return JSON.treeToValue(state, ClusterMetadata.class);
         } catch (IOException e) {
             throw malformed(e);
+        }
+    }
+
+    /** Returns a tree whose topics are decoded already. A tree of all topics would take many times their memory. */
+    private static ObjectNode readState(JsonParser parser) throws IOException {
+        if (parser.nextToken() != JsonToken.START_OBJECT) {
+            throw new MetadataFormatException("malformed metadata: not a JSON object");
+        }
+        ObjectNode state = JSON.createObjectNode();
+        for (String field = parser.nextFieldName(); field != null; field = parser.nextFieldName()) {
+            boolean isObject = parser.nextToken() == JsonToken.START_OBJECT;
+            // The version comes first. The caller rejects another one, whose topics may have unknown fields.
+            if (isObject && field.equals("topics") && state.path(VERSION_FIELD).asInt() == VERSION) {
+                readTopics(parser, state.putObject(field));
+            } else {
+                state.set(field, PART.readTree(parser));
+            }
+        }
+        if (parser.nextToken() != null) {
+            throw new MetadataFormatException("malformed metadata: data follows the JSON object");
+        }
+        return state;
+    }
+
+    private static void readTopics(JsonParser parser, ObjectNode topics) throws IOException {
+        for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+            parser.nextToken();
+            JsonNode topic = PART.readTree(parser);
+            addAbsentOwner(topic);
+            topics.putPOJO(name, JSON.treeToValue(topic, TopicMetadata.class));
         }
     }
 

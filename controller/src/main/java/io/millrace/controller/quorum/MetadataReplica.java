@@ -128,6 +128,10 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
 
     private long lastReadId;
 
+    // The first index and the size of the log when its truncation was last requested.
+    private long truncatedFirstIndex;
+    private long truncatedSizeBytes;
+
     /** Whether to stop, and so be restarted, when the Raft member terminates. */
     private boolean restartsOnTermination;
 
@@ -449,11 +453,19 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
 
     /**
      * Truncates the log prefix if the log is too large. Half is kept, so that a briefly absent broker can catch up from
-     * the log.
+     * the log. The limit grows with the snapshot, so that the cost of snapshots stays proportional to the entries.
      */
     private void maybeTruncatePrefix() {
-        if (log != null && log.sizeBytes() > logBytesMax) {
-            long first = log.firstIndex();
+        if (log == null || !caughtUp) {
+            return;
+        }
+        long first = log.firstIndex();
+        long sizeBytes = log.sizeBytes();
+        // A snapshot that is still being built, or was too large, must not be requested again for every entry.
+        boolean isRequested = first == truncatedFirstIndex && sizeBytes < truncatedSizeBytes + truncatedSizeBytes / 4;
+        if (sizeBytes > Math.max(logBytesMax, log.snapshotBytes() / 2) && !isRequested) {
+            truncatedFirstIndex = first;
+            truncatedSizeBytes = sizeBytes;
             raft.tell(new RaftCommand.TruncatePrefix(first + (state.metadata().appliedIndex() - first) / 2));
         }
     }

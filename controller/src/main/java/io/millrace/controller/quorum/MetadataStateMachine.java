@@ -1,5 +1,7 @@
 package io.millrace.controller.quorum;
 
+import io.millrace.raft.snapshot.Snapshot;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataResult;
@@ -66,5 +68,10 @@ public final class MetadataStateMachine implements StateMachine {
     @Override
     public void restore(Payload snapshot) {
         metadata = MetadataCodec.decodeState(snapshot);
+    }
+
+    @Override
+    public int snapshotBytesMax() {
+        return metadata.featureLevel() >= FeatureRange.LARGE_SNAPSHOTS ? Snapshot.LARGE_STATE_BYTES_MAX : Snapshot.STATE_BYTES_MAX;
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.controller.quorum;
 
+import java.util.ArrayList;
 import static io.millrace.controller.Samples.register;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -131,6 +132,7 @@ class MetadataReplicaTest {
         final List<Entry> entries = new CopyOnWriteArrayList<>();
         volatile boolean broken;
         volatile long sizeBytes;
+volatile int snapshotBytes;
 
         long append(long term, MetadataCommand command) {
             return append(term, EntryType.DATA, MetadataCodec.encode(command));
@@ -196,7 +198,12 @@ class MetadataReplicaTest {
         @Override
         public long sizeBytes() {
             return sizeBytes;
-        }
+}
+
+@Override
+public int snapshotBytes() {
+return snapshotBytes;
+}
 
         @Override
         public List<SegmentSummary> segments() {
@@ -636,12 +643,33 @@ class MetadataReplicaTest {
         }
         log.sizeBytes = LOG_BYTES_MAX + 1;
         owner.tell(new RaftEvent.Committed(9, true));
-        // The fake log never shrinks, so the replica requests a truncation after every applied entry.
         raft.fishForMessage(
                 Await.TIMEOUT,
                 command -> command.equals(new RaftCommand.TruncatePrefix(5))
                         ? FishingOutcomes.complete()
                         : FishingOutcomes.continueAndIgnore());
+    }
+
+    @Test
+    void largeSnapshotIsNotRebuiltForEveryFewEntries() {
+        follow(1, 2);
+        log.snapshotBytes = 100_000;
+        List<Long> requestedAtBytes = new ArrayList<>();
+        for (long sizeBytes = 2_000; sizeBytes <= 80_000; sizeBytes += 2_000) {
+            log.sizeBytes = sizeBytes;
+            long index = log.append(1, EntryType.NOOP, Payload.EMPTY);
+            owner.tell(new RaftEvent.Committed(index, true));
+            awaitApplied(index);
+            // The read reaches the Raft member after any request that the entry has caused.
+            replica.tell(new MetadataReplica.ReadIndex(KIT.system().ignoreRef()));
+            if (raft.receiveMessage(Await.TIMEOUT) instanceof RaftCommand.TruncatePrefix) {
+                requestedAtBytes.add(sizeBytes);
+                raft.expectMessageClass(RaftCommand.ReadIndex.class, Await.TIMEOUT);
+            }
+        }
+
+        // The fake log never shrinks, as if each snapshot had failed.
+        assertThat(requestedAtBytes).containsExactly(52_000L, 66_000L);
     }
 
     static Snapshot snapshotAt(long index, ClusterMetadata metadata) {

@@ -25,6 +25,9 @@ public final class OutgoingSnapshot {
     /** Whether the end of the file was sent since the file was last verified. */
     private boolean sentEnd;
 
+    /** The snapshot that was last verified for a transfer without a compacted log. */
+    private @Nullable SnapshotId verified;
+
     /** @param tags the source of {@link CompactedLogId#tag} */
     public OutgoingSnapshot(SegmentedLog log, LongSupplier tags) {
         this.log = log;
@@ -41,6 +44,11 @@ public final class OutgoingSnapshot {
     public synchronized SnapshotChunk read(LogPosition position, long offset, int maxBytes) throws IOException {
         Pinned source = pinned;
         if (source == null || !source.id().position().equals(position)) {
+            if (log.compacted().summary().isEmpty()) {
+                SnapshotChunk chunk = readSnapshotOnly(position, offset, maxBytes);
+                close();
+                return chunk;
+            }
             Payload snapshot = log.encodedSnapshot(position);
             close();
             CompactedLog file = log.compacted().open();
@@ -61,6 +69,25 @@ public final class OutgoingSnapshot {
         }
         sentEnd |= offset + maxBytes >= id.sizeBytes();
         return new SnapshotChunk(source.id(), offset, source.file().readRaw(offset, maxBytes));
+    }
+
+    /**
+     * Reads the whole file only to verify it, and otherwise just the chunk. A follower detects later damage by the
+     * checksum and starts again, which causes another verification.
+     */
+    private SnapshotChunk readSnapshotOnly(LogPosition position, long offset, int maxBytes) throws IOException {
+        SnapshotId id = verified;
+        SnapshotChunk chunk;
+        if (id == null || !id.position().equals(position) || (offset == 0 && sentEnd)) {
+            chunk = SnapshotChunk.ofSnapshot(log.encodedSnapshot(position), CompactedLogId.NONE, offset, maxBytes);
+            verified = chunk.id();
+            sentEnd = false;
+        } else {
+            int at = (int) Math.min(offset, id.sizeBytes());
+            chunk = new SnapshotChunk(id, at, log.encodedSnapshotPart(position, at, Math.min(maxBytes, id.sizeBytes() - at)));
+        }
+        sentEnd |= chunk.offset() + maxBytes >= chunk.id().sizeBytes();
+        return chunk;
     }
 
     private void verify(CompactedLog file) throws IOException {

@@ -62,6 +62,8 @@ public final class SegmentedLog implements Closeable {
 
     private volatile LogView view;
 
+    private volatile int snapshotBytes;
+
     private final RecentFsyncs recentFsyncs = new RecentFsyncs();
     private volatile boolean closed;
     private volatile @Nullable Throwable failure;
@@ -409,7 +411,12 @@ public final class SegmentedLog implements Closeable {
     /** Returns the snapshot that replaces the entries up to {@link #start()}, or empty if the log starts at zero. */
     public Optional<Snapshot> startSnapshot() throws IOException {
         LogPosition start = view.start();
-        return start.index() == 0 ? Optional.empty() : Optional.of(SnapshotCodec.decode(encodedSnapshot(start)));
+        if (start.index() == 0) {
+            return Optional.empty();
+        }
+        Snapshot snapshot = SnapshotCodec.decode(encodedSnapshot(start));
+        snapshotBytes = snapshot.state().sizeBytes();
+        return Optional.of(snapshot);
     }
 
     /**
@@ -418,12 +425,30 @@ public final class SegmentedLog implements Closeable {
      * @throws EntriesUnavailableException if the log does not currently start at this position
      */
     public Payload encodedSnapshot(LogPosition position) throws IOException {
+        return readSnapshot(position, name -> SnapshotFile.read(storage, name));
+    }
+
+    /** Returns a part of {@link #encodedSnapshot} without verifying it. */
+    Payload encodedSnapshotPart(LogPosition position, long offset, int sizeBytes) throws IOException {
+        return readSnapshot(position, name -> SnapshotFile.readPart(storage, name, offset, sizeBytes));
+    }
+
+    /** Returns the size of the state in the snapshot that was last loaded or written, or 0. It does not block. */
+    public int snapshotBytes() {
+        return snapshotBytes;
+    }
+
+    private interface SnapshotRead {
+        Payload from(String fileName) throws IOException;
+    }
+
+    private Payload readSnapshot(LogPosition position, SnapshotRead read) throws IOException {
         checkOpen();
         if (!position.equals(view.start())) {
             throw new EntriesUnavailableException("The log in " + storage + " does not start at " + position);
         }
         try {
-            return SnapshotFile.read(storage, SnapshotFile.nameOf(position));
+            return read.from(SnapshotFile.nameOf(position));
         } catch (NoSuchFileException deletedConcurrently) {
             throw new EntriesUnavailableException("The log in " + storage + " no longer starts at " + position);
         }
@@ -443,7 +468,8 @@ public final class SegmentedLog implements Closeable {
             Segment empty = new Segment(new SegmentHeader(start, snapshot.nextOffset(), 0));
             view = new LogView(List.of(empty), start, snapshot.nextOffset(), view.truncationEpoch() + 1);
             writer.close();
-            SnapshotFile.write(storage, snapshot);
+            snapshotBytes = snapshot.state().sizeBytes();
+SnapshotFile.write(storage, snapshot);
             ResetIntent reset = new ResetIntent(start, snapshot.nextOffset());
             reset.persist(storage);
             LogRecovery.Recovered fresh = recovery.completeReset(reset);
@@ -808,7 +834,8 @@ public final class SegmentedLog implements Closeable {
                 snapshot.nextOffset(),
                 baseOffset);
         compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
-        SnapshotFile.write(storage, snapshot);
+        snapshotBytes = snapshot.state().sizeBytes();
+SnapshotFile.write(storage, snapshot);
         publish(List.copyOf(before.segments().subList(dropped, before.segments().size())));
         // Delete the oldest segment first, so that a crash never leaves a gap.
         for (int i = 0; i < dropped; i++) {

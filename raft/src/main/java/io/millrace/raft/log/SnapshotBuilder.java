@@ -61,9 +61,9 @@ public final class SnapshotBuilder {
         Snapshot snapshot =
                 new Snapshot(position, log.nextOffsetAt(position.index()), configuration, stateMachine.snapshot());
         long sizeBytes = snapshot.state().sizeBytes();
-        if (sizeBytes > Snapshot.STATE_BYTES_MAX) {
+        if (sizeBytes > stateMachine.snapshotBytesMax()) {
             throw new IOException("the snapshot at " + position + " is too large to send to followers: " + sizeBytes
-                    + " bytes; the limit is " + Snapshot.STATE_BYTES_MAX + ". The log prefix is not truncated");
+                    + " bytes; the limit is " + stateMachine.snapshotBytesMax() + ". The log prefix is not truncated");
         }
         return snapshot;
     }

@@ -19,6 +19,9 @@ import java.util.List;
 final class SnapshotFile {
     private static final String SUFFIX = ".snapshot";
 
+    /** The JDK copies each write into a direct buffer of the same size, which the thread then keeps. */
+    private static final int WRITE_BYTES_MAX = 1 << 20;
+
     private SnapshotFile() {}
 
     static String nameOf(LogPosition position) {
@@ -61,7 +64,10 @@ final class SnapshotFile {
     }
 
     private static void writeAndFlush(StorageFile file, Payload bytes) throws IOException {
-        file.write(ByteBuffer.wrap(bytes.array(), bytes.arrayOffset(), bytes.sizeBytes()), 0);
+        for (int at = 0; at < bytes.sizeBytes(); at += WRITE_BYTES_MAX) {
+            int length = Math.min(WRITE_BYTES_MAX, bytes.sizeBytes() - at);
+            file.write(ByteBuffer.wrap(bytes.array(), bytes.arrayOffset() + at, length), at);
+        }
         file.flush();
     }
 
@@ -84,6 +90,15 @@ final class SnapshotFile {
             throw new LogCorruptedException(storage, name, 0, indexIn(name), String.valueOf(e.getMessage()));
         }
         return bytes;
+    }
+
+    /** Reads a part of the file without verifying it. Bytes beyond the end of the file are zero. */
+    static Payload readPart(Storage storage, String name, long offset, int sizeBytes) throws IOException {
+        try (StorageFile file = storage.open(name)) {
+            byte[] bytes = new byte[sizeBytes];
+            file.read(ByteBuffer.wrap(bytes), offset);
+            return Payload.wrap(bytes);
+        }
     }
 
     /**

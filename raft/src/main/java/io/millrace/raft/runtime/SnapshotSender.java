@@ -51,8 +51,8 @@ public final class SnapshotSender {
     }
 
     /**
-     * Returns how far the prefix should be truncated now. Without a compacted log a snapshot is small, so nothing is
-     * kept for followers.
+     * Returns how far the prefix should be truncated now. Without a compacted log a snapshot is small or rarely
+     * replaced, so nothing is kept for followers.
      *
      * @param index the requested index
      * @param replicatedIndex see {@link io.millrace.raft.core.RaftCore#replicatedIndex}

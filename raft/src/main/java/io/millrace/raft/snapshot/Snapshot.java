@@ -13,15 +13,25 @@ import io.millrace.raft.model.Payload;
  * @param state the state of the group's {@link StateMachine} at that position
  */
 public record Snapshot(LogPosition position, long nextOffset, Configuration configuration, Payload state) {
-    /** The maximum size of the state. No snapshot is taken of a larger state. */
+    /** The size of a state that every member accepts, whatever its heap and its release. */
     public static final int STATE_BYTES_MAX = 64 << 20;
 
-    /** The maximum size of an encoded snapshot, including metadata. Larger snapshots are not accepted. */
-    static final int BYTES_MAX = STATE_BYTES_MAX + (1 << 20);
+    /** The limit for a state machine whose members all accept more: an eighth of the heap, up to 1 GiB. */
+    public static final int LARGE_STATE_BYTES_MAX = partOfHeap(8);
+
+    /**
+     * The maximum size of a received snapshot, including its header. It is twice what this member would build, so that
+     * the leader may have a larger heap.
+     */
+    static final int BYTES_MAX = partOfHeap(4) + (1 << 20);
 
     public Snapshot {
         if (position.index() < 1 || configuration.index() > position.index()) {
             throw new IllegalArgumentException("invalid snapshot position " + position + " for " + configuration);
         }
+    }
+
+    private static int partOfHeap(int divisor) {
+        return (int) Math.max(STATE_BYTES_MAX, Math.min(1 << 30, Runtime.getRuntime().maxMemory() / divisor));
     }
 }

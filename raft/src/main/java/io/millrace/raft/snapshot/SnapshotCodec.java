@@ -46,12 +46,12 @@ public final class SnapshotCodec {
     }
 
     /**
-     * Decodes a snapshot.
+     * Decodes a snapshot. Its state shares the array of the payload, unless the payload is only a part of that array.
      *
      * @throws IllegalArgumentException if the payload is not a valid, intact snapshot
      */
     public static Snapshot decode(Payload encoded) {
-        byte[] bytes = encoded.toByteArray();
+        byte[] bytes = encoded.sizeBytes() == encoded.array().length ? encoded.array() : encoded.toByteArray();
         if (bytes.length < HEADER_BYTES + CRC_BYTES || get(bytes, 0, 4) != MAGIC) {
             throw new IllegalArgumentException("not a snapshot: " + encoded);
         }

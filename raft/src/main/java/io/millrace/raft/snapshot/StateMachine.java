@@ -14,6 +14,11 @@ public interface StateMachine {
     /** Serializes the complete state. Equal states must produce equal bytes. */
     Payload snapshot();
 
+    /** Returns the size above which the current state gets no snapshot, because a member might not accept it. */
+    default int snapshotBytesMax() {
+        return Snapshot.STATE_BYTES_MAX;
+    }
+
     /**
      * Replaces the current state with the state in a snapshot.
      *

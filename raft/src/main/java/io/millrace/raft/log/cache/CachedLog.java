@@ -496,6 +496,11 @@ public final class CachedLog implements ReplicaLog {
     }
 
     @Override
+    public int snapshotBytes() {
+        return log.snapshotBytes();
+    }
+
+    @Override
     public List<SegmentSummary> segments() {
         return log.segments();
     }

@@ -133,6 +133,9 @@ public interface ReplicaLog {
     /** Returns the size on disk. */
     long sizeBytes();
 
+    /** Returns the size of the state in {@link #startSnapshot}, or 0. {@link #sizeBytes} does not include it. */
+    int snapshotBytes();
+
     /** Returns the segments in order. The last one is the active segment. */
     List<SegmentSummary> segments();
 }
