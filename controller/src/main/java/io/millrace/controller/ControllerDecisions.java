@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
@@ -144,6 +145,9 @@ final class ControllerDecisions {
         }
         List<List<Integer>> assignment = request.assignment();
         int partitions = request.partitions() == 0 ? assignment.size() : request.partitions();
+        if (CoordinatorCount.TOPICS.contains(request.name())) {
+            partitions = CoordinatorCount.ofNewTopic(request.name(), configuration.coordinators(), metadata);
+        }
         if (partitions < 1 || partitions > partitionsPerTopicMax) {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
@@ -272,6 +276,10 @@ final class ControllerDecisions {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
         int added = partitions - topic.partitionCount();
+        if (added > 0 && topic.hasInternalName()) {
+            return new Respond(new ControllerReply.InvalidRequest(
+                    "the partition count of the internal topic " + topic.name() + " cannot change"));
+        }
         if (added < 0 && !request.assignment().isEmpty()) {
             return new Respond(new ControllerReply.InvalidAssignment(
                     "an assignment applies only to new partitions, which start at " + topic.partitionCount()

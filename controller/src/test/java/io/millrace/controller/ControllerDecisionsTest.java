@@ -1,5 +1,9 @@
 package io.millrace.controller;
 
+import java.util.ArrayList;
+import java.util.Collections;
+import io.millrace.protocol.TopicName;
+import io.millrace.controller.config.CoordinatorCount;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.broker;
 import static io.millrace.controller.Samples.cluster;
@@ -62,6 +66,43 @@ class ControllerDecisionsTest {
                 .isEqualTo(3);
         assertThat(replicationFactorOf(create(cluster(1, 2), live(1, 2), "orders", 1, 0)))
                 .isEqualTo(2);
+    }
+
+    @Test
+    void configuredCoordinatorCountNeedsLevel3() {
+        assertThat(createdPartitions(atLevel(2), TopicName.GROUPS, 8)).isEqualTo(8);
+        assertThat(createdPartitions(atLevel(3), TopicName.GROUPS, 8)).isEqualTo(Samples.COORDINATORS);
+        assertThat(createdPartitions(atLevel(3), TopicName.ROUTES, 1)).isEqualTo(1);
+    }
+
+    @Test
+    void schedulerHasAsManyPartitionsAsItsPayloadTopicWhichCannotGrow() {
+        String payloads = TopicName.SCHEDULER_PAYLOADS;
+        ClusterMetadata metadata = apply(atLevel(3), Samples.createTopic(1, payloads, 1, Collections.nCopies(3, List.of(1))));
+
+        assertThat(createdPartitions(metadata, TopicName.SCHEDULER, 8)).isEqualTo(3);
+        var grow = TestCommands.alterTopic(payloads, Map.of(), List.of(), 4, List.of(), 1, REPLY_TO);
+        assertThat(replyOf(decisions.decide(grow, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
+                .isInstanceOf(ControllerReply.InvalidRequest.class);
+    }
+
+    @Test
+    void coordinatorHasTheLimitsOfItsMostCrowdedBroker() {
+        List<List<Integer>> assignment = new ArrayList<>(List.of(List.of(3, 4), List.of(3, 1)));
+        assignment.addAll(Collections.nCopies(31, List.of(1, 2)));
+        TopicMetadata topic = new TopicMetadata(TopicName.GROUPS, 1, Samples.TOPIC_UUID, 2, assignment);
+
+        assertThat(CoordinatorCount.limitFraction(topic, 0)).isEqualTo(1);
+        assertThat(CoordinatorCount.limitFraction(topic, 1)).isEqualTo(0.25);
+    }
+
+    private static ClusterMetadata atLevel(int level) {
+        return apply(cluster(), new MetadataCommand.BootstrapFeatureLevel(1, level, broker(1)));
+    }
+
+    private int createdPartitions(ClusterMetadata metadata, String name, int requested) {
+        var decided = (ControllerResult.Submit) create(metadata, live(1), name, requested, 1);
+        return ((MetadataCommand.CreateTopic) decided.command()).assignment().size();
     }
 
     private static int replicationFactorOf(ControllerResult decision) {

@@ -24,7 +24,9 @@ import java.util.function.Supplier;
 public final class Samples {
     public static final UUID TOPIC_UUID = UUID.fromString("0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e");
 
-    private Samples() {}
+    public static final int COORDINATORS = 12;
+
+private Samples() {}
 
     public static MetadataCommand.CreateTopic createTopic(
             long epoch, String name, int replicationFactor, List<List<Integer>> assignment) {
@@ -96,7 +98,12 @@ public final class Samples {
             @Override
             public ControllerSettings controller() {
                 return settings.get();
-            }
+}
+
+@Override
+public int coordinators() {
+return COORDINATORS;
+}
 
             @Override
             public Optional<String> validateName(String name) {

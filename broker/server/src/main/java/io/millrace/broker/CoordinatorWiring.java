@@ -1,5 +1,11 @@
 package io.millrace.broker;
 
+import io.millrace.controller.metadata.TopicMetadata;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
+import io.millrace.controller.config.CoordinatorCount;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -53,6 +59,7 @@ import java.util.function.Supplier;
  * <p>Thread-safe after the {@link BrokerGuardian} actor has created it.
  */
 final class CoordinatorWiring {
+private static final Logger LOG = LoggerFactory.getLogger(CoordinatorWiring.class);
     private static final int GROUPS_MAX =
             (int) Math.max(10_000, Runtime.getRuntime().maxMemory() >> 17);
     private static final int GROUP_MEMBERS_MAX = 10_000;
@@ -78,6 +85,7 @@ final class CoordinatorWiring {
     private final PerOwner<PayloadStore> payloads;
     private final BackgroundAccess access;
     private final ActorRef<CoordinatorManager.Command> manager;
+private final Set<String> topicsWithOtherCount = ConcurrentHashMap.newKeySet();
 
     CoordinatorWiring(ActorContext<?> context, ProcessResources resources, NodeWiring node) {
         this.resources = resources;
@@ -136,6 +144,17 @@ final class CoordinatorWiring {
     /** Starts or stops a coordinator if the partition has one, and then updates the leader directory. */
     void onLeaderObserved(LeaderObserved observed) {
         manager.tell(new CoordinatorManager.Observed(observed));
+        if (CoordinatorCount.TOPICS.contains(observed.replica().topic())) {
+            node.metadata.current().topic(observed.replica().topic()).ifPresent(this::warnIfCountDiffers);
+        }
+    }
+
+    private void warnIfCountDiffers(TopicMetadata topic) {
+        int configured = settings.cluster().coordinators();
+        if (topic.partitionCount() != configured && topicsWithOtherCount.add(topic.name())) {
+            LOG.warn("millrace.cluster.coordinators is {}, but has no effect on {}, which was created with {} partitions",
+                    configured, topic.name(), topic.partitionCount());
+        }
     }
 
     private CoordinatorSettings runtimeSettings() {

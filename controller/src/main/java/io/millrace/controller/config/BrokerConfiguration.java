@@ -25,4 +25,7 @@ public interface BrokerConfiguration {
 
     /** Returns the defaults of the topic settings that follow the broker's configuration. */
     Map<Setting<?>, Long> topicSettingDefaults();
+
+    /** Returns the configured {@link CoordinatorCount}. */
+    int coordinators();
 }

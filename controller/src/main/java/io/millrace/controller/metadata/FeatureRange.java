@@ -28,6 +28,9 @@ public record FeatureRange(int min, int max) {
     /** The level at which a snapshot of the metadata may exceed 64 MiB (decision 010). */
     public static final int LARGE_SNAPSHOTS = 3;
 
+    /** The level at which the number of coordinators of each kind may differ from 8 (decision 047). */
+    public static final int COORDINATOR_COUNT = 3;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 3);
 

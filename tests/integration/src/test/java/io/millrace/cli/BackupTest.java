@@ -76,8 +76,9 @@ class BackupTest {
 
     @BeforeAll
     static void start() {
-        source = EmbeddedCluster.startSecure(1, Map.of());
-        target = EmbeddedCluster.startSecure(1, Map.of());
+        // The counts differ, because a backup must not depend on which coordinator holds a key.
+source = EmbeddedCluster.startSecure(1, Map.of("millrace.cluster.coordinators", "11"));
+        target = EmbeddedCluster.startSecure(1, Map.of("millrace.cluster.coordinators", "3"));
         from = source.client();
         to = target.client();
         to.admin().createTopic("shifts-the-topic-ids", 1, 1);

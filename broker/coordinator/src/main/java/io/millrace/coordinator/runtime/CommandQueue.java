@@ -19,7 +19,7 @@ final class CommandQueue {
     private record Command(long bytes, Runnable handler) {}
 
     private final FairQueue<Command> queue = new FairQueue<>(1);
-    private final WorkBacklog backlog = new WorkBacklog("coordinator_command_bytes", BYTES_MAX);
+    final WorkBacklog backlog = new WorkBacklog("coordinator_command_bytes", BYTES_MAX);
     private final LongSupplier clockMillis;
     private final Runnable scheduleNext;
     private int size;

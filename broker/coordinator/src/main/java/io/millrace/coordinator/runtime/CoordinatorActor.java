@@ -1,5 +1,6 @@
 package io.millrace.coordinator.runtime;
 
+import io.millrace.controller.config.CoordinatorCount;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
@@ -105,7 +106,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer, EffectQueue effects) {}
 
     private final class Loading {
-        final CoordinatorType.Loader<C, R, P> loader = type.newLoader();
+        final CoordinatorType.Loader<C, R, P> loader = type.newLoader(limitFraction);
         long offset;
         long endOffset = Long.MAX_VALUE;
         long bytes;
@@ -138,7 +139,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private @Nullable Serving<C, R, P> serving;
 
     private MetadataView.State metadata;
-    private long lastRequestId;
+    private double limitFraction = 1;
+private long lastRequestId;
     private long expireAtMillis = Long.MAX_VALUE;
     private long nextEffectWarningMillis = Long.MIN_VALUE;
     /** The wall clock minus the monotonic clock when the state machine was loaded. */
@@ -189,7 +191,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
                 new CommandQueue(this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
         this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
         this.metadata = settings.view().state();
-        settings.view().subscribe(metadataUpdates);
+        updateLimits();
+settings.view().subscribe(metadataUpdates);
         load();
     }
 
@@ -309,7 +312,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         loading = null;
         Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
         serving = current;
-        machine.capacities().forEach(this::publish);
+updateLimits();
+machine.capacities().forEach(this::publish);
         publish(waits);
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
         damage.forEach(record -> writeDamage(current, record, load.endOffset));
@@ -341,6 +345,18 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         timers.startSingleTimer(Timer.LOAD, delay);
     }
 
+    /** Keeps the sum of a broker's limits independent of the number of coordinators. */
+    private void updateLimits() {
+        limitFraction = metadata.metadata().topic(replica.topic())
+                .map(topic -> CoordinatorCount.limitFraction(topic, replica.partition()))
+                .orElse(1.0);
+        waits.setFraction(limitFraction);
+        commands.backlog.setFraction(limitFraction);
+        if (serving != null) {
+            serving.machine().capacities().forEach(capacity -> capacity.setFraction(limitFraction));
+        }
+    }
+
     private void publish(Capacity capacity) {
         capacityRemovals.add(settings.capacities().register(capacity::usage));
     }
@@ -368,6 +384,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
 
     private void onMetadataChanged(MetadataView.State state) {
         metadata = state;
+updateLimits();
         if (serving != null) {
             apply(serving, serving.machine().metadataChanged(state.metadata(), nowMillis()));
         } else if (loading != null) {
@@ -424,12 +441,12 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         Runnable handler =
                 () -> ifAccepted(caller, current -> handle(current, caller, command, owner, waitUntilMillis));
         if (!commands.offer(new Tenant(call.getTenant()), request.request().sizeBytes(), handler)) {
-            caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
+            caller.respond(id -> new PartitionReply.Overloaded(id, commands.backlog.limit()));
         }
     }
 
     private void ifAccepted(Caller caller, Consumer<Serving<C, R, P>> handler) {
-        long limitBytes = settings.limits().queueBytesMax();
+        long limitBytes = (long) (settings.limits().queueBytesMax() * limitFraction);
         if (serving == null) {
             caller.respondNotLeader();
         } else if (writes.pendingBytes() >= limitBytes) {

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.runtime;
 
+import io.millrace.controller.config.CoordinatorCount;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import io.millrace.common.dispatch.Tenant;
@@ -28,7 +29,6 @@ import java.util.function.Supplier;
 
 /** A client that sends commands to the coordinators of one internal topic, on any broker. Thread-safe. */
 public final class CoordinatorClient<C extends Message, P> {
-    private static final int PARTITIONS = 8;
     private static final int REPLICATION_FACTOR = 3;
 
     /** What a command does, which determines whether it is sent again if its outcome is unknown. */
@@ -65,7 +65,8 @@ public final class CoordinatorClient<C extends Message, P> {
 
     /** Returns the internal topic, and creates it first if necessary. */
     public CompletionStage<TopicMetadata> ensureTopic(long timeoutMillis) {
-        return ensureTopic(PARTITIONS, timeoutMillis);
+        // The controller chooses the count. Only a controller of release 2.0.0 or earlier uses the requested one.
+return ensureTopic(CoordinatorCount.DEFAULT, timeoutMillis);
     }
 
     /** Like {@link #ensureTopic(long)}, for a topic that does not have the usual number of partitions. */

@@ -86,7 +86,12 @@ public final class SchedulerCoordinator
 
     @Override
     public Loader<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> newLoader() {
-        SchedulerTable table = new SchedulerTable(HISTORY_MAX);
+        return newLoader(1);
+    }
+
+    @Override
+    public Loader<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> newLoader(double limitFraction) {
+        SchedulerTable table = new SchedulerTable((int) (HISTORY_MAX * limitFraction));
         return new Loader<>() {
             @Override
             public void replay(KeyedRecord<StoredSchedulerRecord> record) {

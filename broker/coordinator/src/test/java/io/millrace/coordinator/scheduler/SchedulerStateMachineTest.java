@@ -268,6 +268,16 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     @Test
+    void longerHistoryDoesNotForgetAMessageThatWasRestoredUnderAFinishedId() {
+        SchedulerTable table = new SchedulerTable(1);
+        table.apply(recordOf(IndexEntry.newBuilder().setId(1).setNumber(1).setStatus(MessageStatus.DELIVERED)));
+        table.apply(recordOf(IndexEntry.newBuilder().setId(1).setStatus(MessageStatus.PENDING)));
+        table.apply(recordOf(IndexEntry.newBuilder().setId(2).setNumber(2).setStatus(MessageStatus.DELIVERED)));
+
+        assertThat(table.find(0, 1)).isPresent();
+    }
+
+    @Test
     void unknownCommandIsRejected() {
         assertThat(handle(on(TOPIC).build())).matches(SchedulerReply::hasRejected);
     }

@@ -23,6 +23,7 @@ public final class Capacity {
     private final LongSupplier limit;
     private final Map<String, Long> held = new HashMap<>();
     private long used;
+private volatile double fraction = 1;
 
     /** @param name the metric label, such as {@code share_groups} */
     public Capacity(String name, long limit) {
@@ -33,6 +34,15 @@ public final class Capacity {
     public Capacity(String name, LongSupplier limit) {
         this.name = name;
         this.limit = limit;
+    }
+
+    /** Reduces the limit to a fraction of the configured one. Owners keep what they already hold. */
+    public void setFraction(double newFraction) {
+        fraction = newFraction;
+    }
+
+    public long limit() {
+        return fraction < 1 ? (long) (limit.getAsLong() * fraction) : limit.getAsLong();
     }
 
     /** Returns the most that a principal may hold while all others together hold the given amount. */
@@ -60,7 +70,7 @@ public final class Capacity {
 
     /** Like {@link #tryAdd}, but an owner's only request may exceed the share, which can be smaller than a request. */
     public synchronized boolean tryAddRequest(Owner owner, long amount) {
-        if (heldBy(owner) > 0 || amount > limit.getAsLong() - used) {
+        if (heldBy(owner) > 0 || amount > limit() - used) {
             return tryAdd(owner, amount);
         }
         add(owner, amount);
@@ -81,13 +91,13 @@ public final class Capacity {
     /** Returns the retriable error for an owner that may take no more. {@code limitBytes} is 0 for other units. */
     public ApiError overloaded(Owner owner, long limitBytes) {
         String subject = owner.exempt() ? "this broker has reached" : "the principal has used its fair share of";
-        return new RequestError.Overloaded(subject + " the limit of " + limit.getAsLong() + " " + name, limitBytes);
+        return new RequestError.Overloaded(subject + " the limit of " + limit() + " " + name, limitBytes);
     }
 
     /** Returns how much more the owner may take. It is never negative. */
     public synchronized long available(Owner owner) {
         long own = heldBy(owner);
-        return Math.max(0, owner.exempt() ? limit.getAsLong() - used : fairShare(limit.getAsLong(), used - own) - own);
+        return Math.max(0, owner.exempt() ? limit() - used : fairShare(limit(), used - own) - own);
     }
 
     /**
@@ -98,12 +108,12 @@ public final class Capacity {
     public synchronized Optional<ApiError> check(Owner owner, long amount, ApiError full) {
         if (amount <= available(owner)) {
             return Optional.empty();
-        } else if (amount > limit.getAsLong() - used) {
+        } else if (amount > limit() - used) {
             return Optional.of(full);
         }
         long own = heldBy(owner);
         return Optional.of(new RequestError.FairShareExceeded(
-                name, owner.principal(), own + amount, fairShare(limit.getAsLong(), used - own), full));
+                name, owner.principal(), own + amount, fairShare(limit(), used - own), full));
     }
 
     /** Like {@link #check(Owner, long, ApiError)}, for a capacity without an error reason of its own. */
@@ -115,7 +125,7 @@ public final class Capacity {
                         amount,
                         new RequestError.PolicyViolation(
                                 "the request needs " + amount + " more " + name + ", but " + used() + " of "
-                                        + limit.getAsLong() + " are in use; delete what is no longer needed"));
+                                        + limit() + " are in use; delete what is no longer needed"));
     }
 
     public synchronized long used() {
@@ -133,7 +143,7 @@ public final class Capacity {
     /** Returns a snapshot. It sorts the owners, so do not call it for each request. */
     public synchronized CapacityUsage usage() {
         var largest = largest(1).entrySet().stream().findAny().orElse(Map.entry("", 0L));
-        return new CapacityUsage(name, used, limit.getAsLong(), largest.getKey(), largest.getValue());
+        return new CapacityUsage(name, used, limit(), largest.getKey(), largest.getValue());
     }
 
     /** Returns what counts against a principal's fair share. */

@@ -12,13 +12,12 @@ import java.util.function.Supplier;
  */
 public final class WorkBacklog {
     private final Capacity capacity;
-    private final long limit;
+    
 
     /** @param name the metric label */
     public WorkBacklog(String name, long limit) {
         this.capacity = new Capacity(name, limit);
-        this.limit = limit;
-    }
+        }
 
     /** Counts a task, unless its tenant has used up its share. */
     public synchronized boolean tryAdd(Tenant tenant, long amount) {
@@ -48,8 +47,13 @@ public final class WorkBacklog {
     }
 
     public long limit() {
-        return limit;
-    }
+        return capacity.limit();
+}
+
+/** See {@link Capacity#setFraction}. */
+public void setFraction(double fraction) {
+capacity.setFraction(fraction);
+}
 
     public CapacityUsage usage() {
         return capacity.usage();

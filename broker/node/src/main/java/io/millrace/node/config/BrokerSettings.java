@@ -191,6 +191,7 @@ public record BrokerSettings(
      * @param stallTimeout how long this broker may make no progress before it withdraws
      * @param rejoinDelay how long the cluster must be healthy before a detached broker restarts
      * @param metadataLogBytesMax the size above which the metadata log is truncated
+     * @param coordinators the partition count of the internal topics that this broker creates as the controller
      */
     public record Cluster(
             String name,
@@ -207,7 +208,8 @@ public record BrokerSettings(
             Duration peerTimeout,
             Duration stallTimeout,
             Duration rejoinDelay,
-            long metadataLogBytesMax) {
+            long metadataLogBytesMax,
+int coordinators) {
         public Cluster {
             seeds = List.copyOf(seeds);
             metadataVoters = Set.copyOf(metadataVoters);

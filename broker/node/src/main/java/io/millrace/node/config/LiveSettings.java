@@ -197,4 +197,9 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     public Map<Setting<?>, Long> topicSettingDefaults() {
         return get().topicSettingDefaults();
     }
+
+    @Override
+public int coordinators() {
+return startupSettings.cluster().coordinators();
+}
 }

@@ -97,7 +97,8 @@ final class NetworkSettingsReader {
                 config.duration("cluster.peer-timeout"),
                 config.duration("cluster.stall-timeout"),
                 config.duration("cluster.rejoin-delay"),
-                config.bytes("cluster.metadata-log-size"));
+                config.bytes("cluster.metadata-log-size"),
+config.integer("cluster.coordinators"));
     }
 
     private Optional<BrokerSettings.SeedsDns> seedsDns() {

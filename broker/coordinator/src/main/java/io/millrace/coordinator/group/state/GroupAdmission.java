@@ -29,14 +29,13 @@ final class GroupAdmission {
     private final GroupTable table;
     private final GroupMembership members;
     private final ClassicGroups classic;
-    private final int groupsMax;
+    
 
-    GroupAdmission(GroupTable table, GroupMembership members, ClassicGroups classic, int groupsMax) {
+    GroupAdmission(GroupTable table, GroupMembership members, ClassicGroups classic) {
         this.table = table;
         this.members = members;
         this.classic = classic;
-        this.groupsMax = groupsMax;
-    }
+        }
 
     /** Returns why the caller may not send the command, or empty if it may. */
     Optional<ApiError> check(GroupCommand command, Owner caller) {
@@ -155,7 +154,7 @@ final class GroupAdmission {
 
     private Optional<ApiError> checkCreation(ConsumerGroup group, boolean mayCreate, Owner caller) {
         int added = mayCreate && table.group(group.name()).isEmpty() ? 1 : 0;
-        return table.groupCount.check(caller, added, new GroupError.TooManyGroups(group.name(), groupsMax));
+        return table.groupCount.check(caller, added, new GroupError.TooManyGroups(group.name(), (int) table.groupCount.limit()));
     }
 
     private static Optional<ApiError> unknown(ConsumerGroup group, String memberId) {

@@ -122,7 +122,7 @@ public final class GroupStateMachine
         this.kafkaConsumers = new KafkaConsumerMembership(table, membership, mixed);
         this.transactions = new TransactionalOffsets(table, nowMillis, wallMillis);
         this.commits = new OffsetCommits(table, classic, transactions, this::markInUse);
-        this.admission = new GroupAdmission(table, membership, classic.groups, limits.groupsMax());
+        this.admission = new GroupAdmission(table, membership, classic.groups);
         this.limits = limits;
         table.setLimits(limits);
         this.wallOffsetMillis = wallMillis - nowMillis;
@@ -544,7 +544,7 @@ public final class GroupStateMachine
      */
     private void expireEmptyGroups(DecisionBuilder decision) {
         long wallMillis = decision.nowMillis + wallOffsetMillis;
-        boolean isCrowded = table.groups().size() > limits.groupsMax() / 4;
+        boolean isCrowded = table.groups().size() > table.groupCount.limit() / 4;
         for (Map.Entry<String, Long> since : List.copyOf(emptySince.entrySet())) {
             ConsumerGroup group = table.group(since.getKey()).orElseThrow();
             if (hasPendingOffsets(group.name()) || memberCount(group) > 0) {

@@ -39,7 +39,7 @@ public final class GroupTable {
 
     /** New partitions enlarge assignments without a request that could be refused. That stops at 60% of the limit. */
     boolean isFarAboveShare(Owner owner) {
-        return !owner.exempt() && bytes.heldBy(owner) > bytesMax / 5 * 3;
+        return !owner.exempt() && bytes.heldBy(owner) > bytes.limit() / 5 * 3;
     }
 
     /**

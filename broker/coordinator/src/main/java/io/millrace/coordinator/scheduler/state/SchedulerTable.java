@@ -142,6 +142,8 @@ public final class SchedulerTable {
 
     void put(IndexEntry entry) {
         if (!entries.add(entry)) {
+            // A coordinator with a shorter history may have restored a message under an id that is still finished here.
+            find(entry.getTopicId(), entry.getId()).filter(IndexEntries::isFinished).ifPresent(finished::remove);
             entries.remove(entry);
             entries.add(entry);
         }

@@ -181,7 +181,7 @@ public final class ShareStateMachine
             evictSettings();
         }
         Optional<ApiError> full =
-                context.groups.check(context.caller, 1, new GroupError.TooManyGroups(name, context.limits.groupsMax()));
+                context.groups.check(context.caller, 1, new GroupError.TooManyGroups(name, (int) context.groups.limit()));
         if (full.isPresent()) {
             return rejected(full.get());
         }
