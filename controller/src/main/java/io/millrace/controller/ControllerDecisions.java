@@ -1,12 +1,12 @@
 package io.millrace.controller;
 
-import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.api.ControllerResult.Submit;
 import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;

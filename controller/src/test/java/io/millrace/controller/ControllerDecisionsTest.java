@@ -1,9 +1,5 @@
 package io.millrace.controller;
 
-import java.util.ArrayList;
-import java.util.Collections;
-import io.millrace.protocol.TopicName;
-import io.millrace.controller.config.CoordinatorCount;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.broker;
 import static io.millrace.controller.Samples.cluster;
@@ -18,6 +14,7 @@ import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -29,6 +26,9 @@ import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.protocol.TopicName;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -78,7 +78,8 @@ class ControllerDecisionsTest {
     @Test
     void schedulerHasAsManyPartitionsAsItsPayloadTopicWhichCannotGrow() {
         String payloads = TopicName.SCHEDULER_PAYLOADS;
-        ClusterMetadata metadata = apply(atLevel(3), Samples.createTopic(1, payloads, 1, Collections.nCopies(3, List.of(1))));
+        ClusterMetadata metadata =
+                apply(atLevel(3), Samples.createTopic(1, payloads, 1, Collections.nCopies(3, List.of(1))));
 
         assertThat(createdPartitions(metadata, TopicName.SCHEDULER, 8)).isEqualTo(3);
         var grow = TestCommands.alterTopic(payloads, Map.of(), List.of(), 4, List.of(), 1, REPLY_TO);

@@ -26,7 +26,7 @@ public final class Samples {
 
     public static final int COORDINATORS = 12;
 
-private Samples() {}
+    private Samples() {}
 
     public static MetadataCommand.CreateTopic createTopic(
             long epoch, String name, int replicationFactor, List<List<Integer>> assignment) {
@@ -98,12 +98,12 @@ private Samples() {}
             @Override
             public ControllerSettings controller() {
                 return settings.get();
-}
+            }
 
-@Override
-public int coordinators() {
-return COORDINATORS;
-}
+            @Override
+            public int coordinators() {
+                return COORDINATORS;
+            }
 
             @Override
             public Optional<String> validateName(String name) {

@@ -1,15 +1,11 @@
 package io.millrace.broker;
 
-import io.millrace.controller.metadata.TopicMetadata;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Set;
-import io.millrace.controller.config.CoordinatorCount;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.group.GroupCoordinator;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
@@ -51,7 +47,11 @@ import io.millrace.requests.metrics.ShareMeters;
 import io.millrace.requests.metrics.TransactionMeters;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The wiring of the module {@code coordinator}: the six types of coordinator, and their clients.
@@ -59,7 +59,7 @@ import java.util.function.Supplier;
  * <p>Thread-safe after the {@link BrokerGuardian} actor has created it.
  */
 final class CoordinatorWiring {
-private static final Logger LOG = LoggerFactory.getLogger(CoordinatorWiring.class);
+    private static final Logger LOG = LoggerFactory.getLogger(CoordinatorWiring.class);
     private static final int GROUPS_MAX =
             (int) Math.max(10_000, Runtime.getRuntime().maxMemory() >> 17);
     private static final int GROUP_MEMBERS_MAX = 10_000;
@@ -85,7 +85,7 @@ private static final Logger LOG = LoggerFactory.getLogger(CoordinatorWiring.clas
     private final PerOwner<PayloadStore> payloads;
     private final BackgroundAccess access;
     private final ActorRef<CoordinatorManager.Command> manager;
-private final Set<String> topicsWithOtherCount = ConcurrentHashMap.newKeySet();
+    private final Set<String> topicsWithOtherCount = ConcurrentHashMap.newKeySet();
 
     CoordinatorWiring(ActorContext<?> context, ProcessResources resources, NodeWiring node) {
         this.resources = resources;
@@ -152,8 +152,11 @@ private final Set<String> topicsWithOtherCount = ConcurrentHashMap.newKeySet();
     private void warnIfCountDiffers(TopicMetadata topic) {
         int configured = settings.cluster().coordinators();
         if (topic.partitionCount() != configured && topicsWithOtherCount.add(topic.name())) {
-            LOG.warn("millrace.cluster.coordinators is {}, but has no effect on {}, which was created with {} partitions",
-                    configured, topic.name(), topic.partitionCount());
+            LOG.warn(
+                    "millrace.cluster.coordinators is {}, but {} keeps the {} partitions that it was created with",
+                    configured,
+                    topic.name(),
+                    topic.partitionCount());
         }
     }
 

@@ -18,7 +18,12 @@ public final class CoordinatorCount {
     public static final int MAX = 128;
 
     /** The topics that the setting applies to. */
-    public static final Set<String> TOPICS = Set.of(TopicName.GROUPS, TopicName.TRANSACTIONS, TopicName.SHARES, TopicName.SCHEDULER, TopicName.SCHEDULER_PAYLOADS);
+    public static final Set<String> TOPICS = Set.of(
+            TopicName.GROUPS,
+            TopicName.TRANSACTIONS,
+            TopicName.SHARES,
+            TopicName.SCHEDULER,
+            TopicName.SCHEDULER_PAYLOADS);
 
     private CoordinatorCount() {}
 
@@ -28,7 +33,9 @@ public final class CoordinatorCount {
         // Each scheduler owns the payload partition with its number. That topic is created first, and possibly by a
         // controller with another setting.
         return name.equals(TopicName.SCHEDULER)
-                ? metadata.topic(TopicName.SCHEDULER_PAYLOADS).map(TopicMetadata::partitionCount).orElse(allowed)
+                ? metadata.topic(TopicName.SCHEDULER_PAYLOADS)
+                        .map(TopicMetadata::partitionCount)
+                        .orElse(allowed)
                 : allowed;
     }
 

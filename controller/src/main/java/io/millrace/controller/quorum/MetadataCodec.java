@@ -1,23 +1,21 @@
 package io.millrace.controller.quorum;
 
-import java.io.UncheckedIOException;
-import java.io.OutputStreamWriter;
-import com.fasterxml.jackson.databind.ObjectReader;
-import com.fasterxml.jackson.core.util.ByteArrayBuilder;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.databind.annotation.JsonAppend;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.core.util.ByteArrayBuilder;
 import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.KeyDeserializer;
 import com.fasterxml.jackson.databind.MapperFeature;
+import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.annotation.JsonAppend;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -32,6 +30,8 @@ import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.raft.model.Payload;
 import java.io.IOException;
+import java.io.OutputStreamWriter;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -81,7 +81,7 @@ public final class MetadataCodec {
     private static final JsonMapper JSON = JsonMapper.builder()
             .addModule(new Jdk8Module())
             .addMixIn(ClusterMetadata.class, Versioned.class)
-.addMixIn(TopicMetadata.class, OptionalOwner.class)
+            .addMixIn(TopicMetadata.class, OptionalOwner.class)
             .addMixIn(MetadataCommand.class, OptionalOwner.class)
             .addMixIn(BrokerRegistration.class, OptionalListeners.class)
             .addMixIn(Quota.class, OptionalLimits.class)
@@ -193,7 +193,9 @@ public final class MetadataCodec {
         ByteArrayBuilder bytes = new ByteArrayBuilder();
         try {
             // Jackson's own UTF-8 output would escape surrogate pairs, and so change the bytes of earlier releases.
-            JSON.writer().withAttribute(VERSION_FIELD, VERSION).writeValue(new OutputStreamWriter(bytes, StandardCharsets.UTF_8), metadata);
+            JSON.writer()
+                    .withAttribute(VERSION_FIELD, VERSION)
+                    .writeValue(new OutputStreamWriter(bytes, StandardCharsets.UTF_8), metadata);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -208,7 +210,7 @@ public final class MetadataCodec {
     static ClusterMetadata decodeState(Payload payload) {
         try (JsonParser parser = JSON.createParser(payload.array(), payload.arrayOffset(), payload.sizeBytes())) {
             ObjectNode state = withoutVersion(readState(parser));
-state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
+            state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
             state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
             if (state.get("security") instanceof ObjectNode security) {
                 security.putIfAbsent("revoked", JSON.createArrayNode()); // omitted if it is empty

@@ -1,9 +1,8 @@
 package io.millrace.controller.quorum;
 
-import io.millrace.raft.snapshot.Snapshot;
-import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.membership.Membership.MemberType;
@@ -11,6 +10,7 @@ import io.millrace.raft.membership.MembershipCodec;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
+import io.millrace.raft.snapshot.Snapshot;
 import io.millrace.raft.snapshot.StateMachine;
 import java.util.List;
 import java.util.Optional;
@@ -72,6 +72,8 @@ public final class MetadataStateMachine implements StateMachine {
 
     @Override
     public int snapshotBytesMax() {
-        return metadata.featureLevel() >= FeatureRange.LARGE_SNAPSHOTS ? Snapshot.LARGE_STATE_BYTES_MAX : Snapshot.STATE_BYTES_MAX;
+        return metadata.featureLevel() >= FeatureRange.LARGE_SNAPSHOTS
+                ? Snapshot.LARGE_STATE_BYTES_MAX
+                : Snapshot.STATE_BYTES_MAX;
     }
 }

@@ -173,8 +173,10 @@ class MetadataCodecTest {
     @Test
     void snapshotWritesSurrogatePairsUnescapedAndIsReadStrictly() {
         String owner = "User:" + Character.toString(0x1F600);
-        ClusterMetadata metadata = Samples.apply(Samples.cluster(1),
-                new MetadataCommand.CreateTopic(1, "t", Samples.TOPIC_UUID, 1, List.of(List.of(1)), new TreeMap<>(), owner));
+        ClusterMetadata metadata = Samples.apply(
+                Samples.cluster(1),
+                new MetadataCommand.CreateTopic(
+                        1, "t", Samples.TOPIC_UUID, 1, List.of(List.of(1)), new TreeMap<>(), owner));
         String json = new String(MetadataCodec.encodeState(metadata).toByteArray(), StandardCharsets.UTF_8);
 
         assertThat(json).contains(owner);
@@ -186,7 +188,8 @@ class MetadataCodecTest {
     @Test
     void snapshotExceeds64MiBOnlyFromLevel3() {
         MetadataStateMachine machine = new MetadataStateMachine(Set.of(1));
-        machine.restore(MetadataCodec.encodeState(Samples.apply(Samples.cluster(), new MetadataCommand.BootstrapFeatureLevel(1, 2, Samples.broker(1)))));
+        machine.restore(MetadataCodec.encodeState(
+                Samples.apply(Samples.cluster(), new MetadataCommand.BootstrapFeatureLevel(1, 2, Samples.broker(1)))));
 
         assertThat(machine.snapshotBytesMax()).isEqualTo(64 << 20);
     }

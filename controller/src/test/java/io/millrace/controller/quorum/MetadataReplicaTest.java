@@ -1,6 +1,5 @@
 package io.millrace.controller.quorum;
 
-import java.util.ArrayList;
 import static io.millrace.controller.Samples.register;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -41,6 +40,7 @@ import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.snapshot.Snapshot;
 import io.millrace.testing.Await;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -132,7 +132,7 @@ class MetadataReplicaTest {
         final List<Entry> entries = new CopyOnWriteArrayList<>();
         volatile boolean broken;
         volatile long sizeBytes;
-volatile int snapshotBytes;
+        volatile int snapshotBytes;
 
         long append(long term, MetadataCommand command) {
             return append(term, EntryType.DATA, MetadataCodec.encode(command));
@@ -198,12 +198,12 @@ volatile int snapshotBytes;
         @Override
         public long sizeBytes() {
             return sizeBytes;
-}
+        }
 
-@Override
-public int snapshotBytes() {
-return snapshotBytes;
-}
+        @Override
+        public int snapshotBytes() {
+            return snapshotBytes;
+        }
 
         @Override
         public List<SegmentSummary> segments() {

@@ -1,27 +1,15 @@
 package io.millrace.controller.quorum;
 
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.IntStream;
-import java.util.TreeMap;
-import java.util.UUID;
-import java.util.ArrayList;
-import java.util.List;
-import io.millrace.controller.Samples;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.raft.runtime.ReassignmentThrottle;
-import io.millrace.raft.runtime.ElectionLimiter;
-import io.millrace.raft.runtime.TestRaftContext;
-import io.millrace.raft.runtime.RaftGroup;
-import io.millrace.raft.runtime.RaftActor;
-import io.millrace.raft.runtime.RaftEvent;
-import io.millrace.raft.runtime.RaftCommand;
 import static org.assertj.core.api.Assertions.assertThat;
+
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.controller.Samples;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.cache.CacheBudget;
@@ -32,7 +20,6 @@ import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.Message;
-import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.RaftSettings;
@@ -40,20 +27,26 @@ import io.millrace.raft.model.Role;
 import io.millrace.raft.routing.MemberId;
 import io.millrace.raft.routing.MemberRouter;
 import io.millrace.raft.routing.TestMemberId;
-import io.millrace.raft.snapshot.Snapshot;
-import io.millrace.raft.snapshot.StateMachine;
+import io.millrace.raft.runtime.ElectionLimiter;
+import io.millrace.raft.runtime.RaftActor;
+import io.millrace.raft.runtime.RaftCommand;
+import io.millrace.raft.runtime.RaftEvent;
+import io.millrace.raft.runtime.RaftGroup;
+import io.millrace.raft.runtime.ReassignmentThrottle;
+import io.millrace.raft.runtime.TestRaftContext;
 import io.millrace.raft.transport.PeerTransport;
 import io.millrace.testing.Await;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -77,13 +70,15 @@ class MetadataScaleTest {
     @Test
     void newMemberInstallsMetadataAbove64MiB(@TempDir Path directory) {
         ActorRef<RaftCommand> leader = start(VOTER, directory, KIT.system().ignoreRef());
-        RaftStatus elected = Await.until("a leader is elected", () -> statusOf(leader), it -> it.role() == Role.LEADER && it.commitIndex() > 0);
+        RaftStatus elected = Await.until(
+                "a leader is elected", () -> statusOf(leader), it -> it.role() == Role.LEADER && it.commitIndex() > 0);
         List<MetadataCommand> commands = new ArrayList<>(List.of(
                 new MetadataCommand.ClaimController(0, 1, "c"),
                 new MetadataCommand.BootstrapFeatureLevel(1, 3, Samples.broker(1))));
         String owner = "x".repeat(1 << 20);
         for (int i = 0; i < 66; i++) {
-            commands.add(new MetadataCommand.CreateTopic(1, "t" + i, new UUID(1, i), 1, List.of(List.of(1)), new TreeMap<>(), owner));
+            commands.add(new MetadataCommand.CreateTopic(
+                    1, "t" + i, new UUID(1, i), 1, List.of(List.of(1)), new TreeMap<>(), owner));
         }
         for (int i = 0; i < commands.size(); i++) {
             leader.tell(new RaftCommand.Propose(elected.hardState().term(), i, MetadataCodec.encode(commands.get(i))));
@@ -102,8 +97,12 @@ class MetadataScaleTest {
         KIT.stop(learner, RaftFixtures.TIMEOUT);
         KIT.stop(leader, RaftFixtures.TIMEOUT);
 
-        RaftEvent installed = events.fishForMessage(RaftFixtures.TIMEOUT, event -> event instanceof RaftEvent.SnapshotInstalled
-                ? FishingOutcomes.complete() : FishingOutcomes.continueAndIgnore()).get(0);
+        RaftEvent installed = events.fishForMessage(
+                        RaftFixtures.TIMEOUT,
+                        event -> event instanceof RaftEvent.SnapshotInstalled
+                                ? FishingOutcomes.complete()
+                                : FishingOutcomes.continueAndIgnore())
+                .get(0);
         Payload state = ((RaftEvent.SnapshotInstalled) installed).snapshot().state();
         assertThat(state.sizeBytes()).isGreaterThan(64 << 20);
         assertThat(MetadataCodec.decodeState(state).topics().keySet()).hasSize(66);
@@ -128,7 +127,8 @@ class MetadataScaleTest {
         for (int i = 1; i <= topicCount; i++) {
             topics.put("topic-" + i, new TopicMetadata("topic-" + i, i, new UUID(1, i), 3, assignment));
         }
-        ClusterMetadata metadata = Samples.cluster(IntStream.rangeClosed(1, BROKERS).toArray()).recovered("c", 1, topics, topicCount);
+        ClusterMetadata metadata =
+                Samples.cluster(IntStream.rangeClosed(1, BROKERS).toArray()).recovered("c", 1, topics, topicCount);
 
         Payload state = MetadataCodec.encodeState(metadata);
 
@@ -151,8 +151,13 @@ class MetadataScaleTest {
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
                 () -> System.nanoTime() / 1_000_000,
                 () -> 0);
-        var group = new RaftGroup(new TestMemberId(1, id.value()), Membership.ofVoters(Set.of(VOTER)), true, members.size(),
-                OffsetReader.withoutOffsets(), () -> new MetadataStateMachine(Set.of(VOTER.value())));
+        var group = new RaftGroup(
+                new TestMemberId(1, id.value()),
+                Membership.ofVoters(Set.of(VOTER)),
+                true,
+                members.size(),
+                OffsetReader.withoutOffsets(),
+                () -> new MetadataStateMachine(Set.of(VOTER.value())));
         ActorRef<RaftCommand> member = KIT.spawn(RaftActor.create(group, context, owner));
         members.put(id.value(), member);
         return member;

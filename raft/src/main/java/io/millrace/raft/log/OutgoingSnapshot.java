@@ -84,7 +84,8 @@ public final class OutgoingSnapshot {
             sentEnd = false;
         } else {
             int at = (int) Math.min(offset, id.sizeBytes());
-            chunk = new SnapshotChunk(id, at, log.encodedSnapshotPart(position, at, Math.min(maxBytes, id.sizeBytes() - at)));
+            chunk = new SnapshotChunk(
+                    id, at, log.encodedSnapshotPart(position, at, Math.min(maxBytes, id.sizeBytes() - at)));
         }
         sentEnd |= chunk.offset() + maxBytes >= chunk.id().sizeBytes();
         return chunk;

@@ -469,7 +469,7 @@ public final class SegmentedLog implements Closeable {
             view = new LogView(List.of(empty), start, snapshot.nextOffset(), view.truncationEpoch() + 1);
             writer.close();
             snapshotBytes = snapshot.state().sizeBytes();
-SnapshotFile.write(storage, snapshot);
+            SnapshotFile.write(storage, snapshot);
             ResetIntent reset = new ResetIntent(start, snapshot.nextOffset());
             reset.persist(storage);
             LogRecovery.Recovered fresh = recovery.completeReset(reset);
@@ -835,7 +835,7 @@ SnapshotFile.write(storage, snapshot);
                 baseOffset);
         compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
         snapshotBytes = snapshot.state().sizeBytes();
-SnapshotFile.write(storage, snapshot);
+        SnapshotFile.write(storage, snapshot);
         publish(List.copyOf(before.segments().subList(dropped, before.segments().size())));
         // Delete the oldest segment first, so that a crash never leaves a gap.
         for (int i = 0; i < dropped; i++) {

@@ -32,6 +32,7 @@ public record Snapshot(LogPosition position, long nextOffset, Configuration conf
     }
 
     private static int partOfHeap(int divisor) {
-        return (int) Math.max(STATE_BYTES_MAX, Math.min(1 << 30, Runtime.getRuntime().maxMemory() / divisor));
+        return (int)
+                Math.max(STATE_BYTES_MAX, Math.min(1 << 30, Runtime.getRuntime().maxMemory() / divisor));
     }
 }

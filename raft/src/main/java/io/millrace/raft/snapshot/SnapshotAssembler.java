@@ -33,7 +33,8 @@ public final class SnapshotAssembler {
         }
         if (receivedBytes + chunk.sizeBytes()
                 > bytes.length) { // grow with the received data, so that a declared size alone allocates nothing
-            bytes = Arrays.copyOf(bytes, (int) Math.min(snapshotId.sizeBytes(), 2L * (receivedBytes + chunk.sizeBytes())));
+            bytes = Arrays.copyOf(
+                    bytes, (int) Math.min(snapshotId.sizeBytes(), 2L * (receivedBytes + chunk.sizeBytes())));
         }
         System.arraycopy(chunk.array(), chunk.arrayOffset(), bytes, receivedBytes, chunk.sizeBytes());
         receivedBytes += chunk.sizeBytes();

@@ -1,14 +1,12 @@
 package io.millrace.raft.log;
 
-import io.millrace.raft.log.segment.OffsetReader;
-import io.millrace.raft.log.segment.LogSettings;
-import io.millrace.raft.log.storage.FileStorage;
-import io.millrace.raft.model.Payload;
-import io.millrace.raft.snapshot.Snapshot;
-import io.millrace.raft.model.LogPosition;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.model.LogPosition;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,8 +25,10 @@ class OutgoingSnapshotTest {
             Files.write(directory.resolve(SnapshotFile.nameOf(position)), new byte[sizeBytes]);
 
             // A read of the whole file would notice the damage.
-            assertThat(outgoing.read(position, 1_000, 1_000).bytes().sizeBytes()).isEqualTo(1_000);
-            assertThat(outgoing.read(position, 2_000, 1_000).bytes().sizeBytes()).isEqualTo(sizeBytes - 2_000);
+            assertThat(outgoing.read(position, 1_000, 1_000).bytes().sizeBytes())
+                    .isEqualTo(1_000);
+            assertThat(outgoing.read(position, 2_000, 1_000).bytes().sizeBytes())
+                    .isEqualTo(sizeBytes - 2_000);
 
             assertThatThrownBy(() -> outgoing.read(position, 0, 1_000)).isInstanceOf(LogCorruptedException.class);
         }

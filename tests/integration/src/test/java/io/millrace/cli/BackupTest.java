@@ -77,7 +77,7 @@ class BackupTest {
     @BeforeAll
     static void start() {
         // The counts differ, because a backup must not depend on which coordinator holds a key.
-source = EmbeddedCluster.startSecure(1, Map.of("millrace.cluster.coordinators", "11"));
+        source = EmbeddedCluster.startSecure(1, Map.of("millrace.cluster.coordinators", "11"));
         target = EmbeddedCluster.startSecure(1, Map.of("millrace.cluster.coordinators", "3"));
         from = source.client();
         to = target.client();

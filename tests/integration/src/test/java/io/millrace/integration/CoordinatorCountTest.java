@@ -1,68 +1,36 @@
 package io.millrace.integration;
 
-import org.junit.jupiter.api.AfterEach;
-import io.millrace.protocol.TopicName;
-import io.millrace.testing.ClusterLayout;
-import io.millrace.node.config.SettingsLoader;
-import io.millrace.broker.Broker;
-import java.util.Optional;
-import java.net.URI;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import io.millrace.cli.MillraceCli;
-import io.millrace.cli.support.Console;
+
+import io.millrace.broker.Broker;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
-import io.millrace.client.consumer.FetchOptions;
-import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.OffsetAndMetadata;
-import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueConsumer;
-import io.millrace.client.queue.QueueMessage;
-import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.node.config.SettingsLoader;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
-import io.millrace.protocol.record.Header;
-import io.millrace.protocol.record.StoredRecord;
-import io.millrace.protocol.security.Quota;
-import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.testing.Await;
-import io.millrace.testkit.EmbeddedCluster;
-import io.millrace.testkit.StoppedClusters;
-import java.io.ByteArrayOutputStream;
+import io.millrace.testing.ClusterLayout;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.PrintStream;
-import java.nio.file.Files;
+import java.net.URI;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.OptionalDouble;
-import java.util.OptionalInt;
-import java.util.OptionalLong;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
-import java.util.zip.ZipOutputStream;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests three embedded brokers that never agree on {@code cluster.coordinators}. */
 @Tag("slow")
@@ -104,13 +72,15 @@ class CoordinatorCountTest {
             assertThat(List.of(TopicName.GROUPS, TopicName.TRANSACTIONS, TopicName.SCHEDULER))
                     .allSatisfy(topic -> assertThat(count(client, topic)).isBetween(10, 12));
             assertThat(count(client, TopicName.SHARES)).isBetween(3, 5);
-            assertThat(metrics()).contains("\"transactional_ids\"} " + 8 * 50_000 / count(client, TopicName.TRANSACTIONS));
+            assertThat(metrics())
+                    .contains("\"transactional_ids\"} " + 8 * 50_000 / count(client, TopicName.TRANSACTIONS));
         }
     }
 
     private static void checkState(MillraceClient client, String name) {
         try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(name))) {
-            assertThat(consumer.committed(List.of(new TopicPartition(name, 0))).values()).containsExactly(new OffsetAndMetadata(1));
+            assertThat(consumer.committed(List.of(new TopicPartition(name, 0))).values())
+                    .containsExactly(new OffsetAndMetadata(1));
         }
         assertThat(client.scheduler().list(name, 10)).hasSize(1);
         writeTransaction(client, name);
@@ -143,14 +113,19 @@ class CoordinatorCountTest {
         for (int id : layout.ids()) {
             URI uri = URI.create("http://" + ClusterLayout.HOST + ":" + layout.httpPort(id) + "/metrics");
             try (InputStream page = uri.toURL().openStream()) {
-                new String(page.readAllBytes(), UTF_8).lines().filter(line -> line.startsWith("millrace_capacity_limit")).forEach(limits::append);
+                new String(page.readAllBytes(), UTF_8)
+                        .lines()
+                        .filter(line -> line.startsWith("millrace_capacity_limit"))
+                        .forEach(limits::append);
             }
         }
         return limits.toString();
     }
 
     private MillraceClient clientOf(int id) {
-        return MillraceClient.builder().bootstrap(ClusterLayout.HOST + ":" + layout.clientPort(id)).build();
+        return MillraceClient.builder()
+                .bootstrap(ClusterLayout.HOST + ":" + layout.clientPort(id))
+                .build();
     }
 
     private void startBrokers(Path directory, int... coordinators) {
@@ -160,7 +135,8 @@ class CoordinatorCountTest {
             settings.put("millrace.cluster.coordinators", Integer.toString(coordinators[id - 1]));
             brokers.add(Broker.start(SettingsLoader.load(Optional.empty(), Map.of(), settings)));
         }
-        Await.until("all brokers are ready", () -> brokers.stream().allMatch(broker -> broker.whenReady().toCompletableFuture().isDone()));
+        Await.until("all brokers are ready", () -> brokers.stream()
+                .allMatch(broker -> broker.whenReady().toCompletableFuture().isDone()));
     }
 
     private void stopBrokers() {

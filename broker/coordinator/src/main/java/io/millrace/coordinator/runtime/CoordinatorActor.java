@@ -1,6 +1,5 @@
 package io.millrace.coordinator.runtime;
 
-import io.millrace.controller.config.CoordinatorCount;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
@@ -14,6 +13,7 @@ import com.google.protobuf.Message;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.net.ClientText;
 import io.millrace.common.pacing.Backoff;
+import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.format.CoordinatorCall;
 import io.millrace.coordinator.format.StalledWritesCommand;
@@ -140,7 +140,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
 
     private MetadataView.State metadata;
     private double limitFraction = 1;
-private long lastRequestId;
+    private long lastRequestId;
     private long expireAtMillis = Long.MAX_VALUE;
     private long nextEffectWarningMillis = Long.MIN_VALUE;
     /** The wall clock minus the monotonic clock when the state machine was loaded. */
@@ -192,7 +192,7 @@ private long lastRequestId;
         this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
         this.metadata = settings.view().state();
         updateLimits();
-settings.view().subscribe(metadataUpdates);
+        settings.view().subscribe(metadataUpdates);
         load();
     }
 
@@ -312,8 +312,8 @@ settings.view().subscribe(metadataUpdates);
         loading = null;
         Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
         serving = current;
-updateLimits();
-machine.capacities().forEach(this::publish);
+        updateLimits();
+        machine.capacities().forEach(this::publish);
         publish(waits);
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
         damage.forEach(record -> writeDamage(current, record, load.endOffset));
@@ -347,7 +347,8 @@ machine.capacities().forEach(this::publish);
 
     /** Keeps the sum of a broker's limits independent of the number of coordinators. */
     private void updateLimits() {
-        limitFraction = metadata.metadata().topic(replica.topic())
+        limitFraction = metadata.metadata()
+                .topic(replica.topic())
                 .map(topic -> CoordinatorCount.limitFraction(topic, replica.partition()))
                 .orElse(1.0);
         waits.setFraction(limitFraction);
@@ -384,7 +385,7 @@ machine.capacities().forEach(this::publish);
 
     private void onMetadataChanged(MetadataView.State state) {
         metadata = state;
-updateLimits();
+        updateLimits();
         if (serving != null) {
             apply(serving, serving.machine().metadataChanged(state.metadata(), nowMillis()));
         } else if (loading != null) {

@@ -1,9 +1,9 @@
 package io.millrace.coordinator.runtime;
 
-import io.millrace.controller.config.CoordinatorCount;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import io.millrace.common.dispatch.Tenant;
+import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.cluster.controller.ControllerClient;
@@ -66,7 +66,7 @@ public final class CoordinatorClient<C extends Message, P> {
     /** Returns the internal topic, and creates it first if necessary. */
     public CompletionStage<TopicMetadata> ensureTopic(long timeoutMillis) {
         // The controller chooses the count. Only a controller of release 2.0.0 or earlier uses the requested one.
-return ensureTopic(CoordinatorCount.DEFAULT, timeoutMillis);
+        return ensureTopic(CoordinatorCount.DEFAULT, timeoutMillis);
     }
 
     /** Like {@link #ensureTopic(long)}, for a topic that does not have the usual number of partitions. */

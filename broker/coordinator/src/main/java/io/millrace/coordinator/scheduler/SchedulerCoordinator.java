@@ -90,7 +90,8 @@ public final class SchedulerCoordinator
     }
 
     @Override
-    public Loader<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> newLoader(double limitFraction) {
+    public Loader<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> newLoader(
+            double limitFraction) {
         SchedulerTable table = new SchedulerTable((int) (HISTORY_MAX * limitFraction));
         return new Loader<>() {
             @Override

@@ -274,7 +274,9 @@ class SchedulerStateMachineTest implements SchedulerClock {
         table.apply(recordOf(IndexEntry.newBuilder().setId(1).setStatus(MessageStatus.PENDING)));
         table.apply(recordOf(IndexEntry.newBuilder().setId(2).setNumber(2).setStatus(MessageStatus.DELIVERED)));
 
-        assertThat(table.find(0, 1)).isPresent();
+        var loaded = new SchedulerStateMachine(table, new SchedulerStateMachine.Limits(100, 1_000, 1), this, 0);
+        loaded.expire(now);
+        assertThat(loaded.pending()).isEqualTo(1);
     }
 
     @Test

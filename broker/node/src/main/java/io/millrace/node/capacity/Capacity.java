@@ -23,7 +23,7 @@ public final class Capacity {
     private final LongSupplier limit;
     private final Map<String, Long> held = new HashMap<>();
     private long used;
-private volatile double fraction = 1;
+    private volatile double fraction = 1;
 
     /** @param name the metric label, such as {@code share_groups} */
     public Capacity(String name, long limit) {
@@ -123,9 +123,8 @@ private volatile double fraction = 1;
                 : check(
                         owner,
                         amount,
-                        new RequestError.PolicyViolation(
-                                "the request needs " + amount + " more " + name + ", but " + used() + " of "
-                                        + limit() + " are in use; delete what is no longer needed"));
+                        new RequestError.PolicyViolation("the request needs " + amount + " more " + name + ", but "
+                                + used() + " of " + limit() + " are in use; delete what is no longer needed"));
     }
 
     public synchronized long used() {

@@ -12,12 +12,11 @@ import java.util.function.Supplier;
  */
 public final class WorkBacklog {
     private final Capacity capacity;
-    
 
     /** @param name the metric label */
     public WorkBacklog(String name, long limit) {
         this.capacity = new Capacity(name, limit);
-        }
+    }
 
     /** Counts a task, unless its tenant has used up its share. */
     public synchronized boolean tryAdd(Tenant tenant, long amount) {
@@ -48,12 +47,12 @@ public final class WorkBacklog {
 
     public long limit() {
         return capacity.limit();
-}
+    }
 
-/** See {@link Capacity#setFraction}. */
-public void setFraction(double fraction) {
-capacity.setFraction(fraction);
-}
+    /** See {@link Capacity#setFraction}. */
+    public void setFraction(double fraction) {
+        capacity.setFraction(fraction);
+    }
 
     public CapacityUsage usage() {
         return capacity.usage();

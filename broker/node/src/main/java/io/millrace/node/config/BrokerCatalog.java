@@ -1,6 +1,5 @@
 package io.millrace.node.config;
 
-import io.millrace.controller.config.CoordinatorCount;
 import static io.millrace.controller.setting.Setting.Scope.CONTROLLER;
 import static io.millrace.controller.setting.Setting.Scope.DYNAMIC;
 import static io.millrace.controller.setting.Setting.Scope.STATIC;
@@ -22,6 +21,7 @@ import static java.time.Duration.ofSeconds;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValue;
+import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.metadata.TopicSettings.PlainRecordCompression;
 import io.millrace.controller.setting.Setting;
@@ -80,7 +80,7 @@ public final class BrokerCatalog {
             define("cluster.stall-timeout", STATIC, durations(ofSeconds(2), ofDays(3_650))),
             define("cluster.rejoin-delay", STATIC, durations(ofSeconds(5), ofDays(3_650))),
             define("cluster.metadata-log-size", STATIC, bytes(4 * KIB, 1L << 30)),
-define("cluster.coordinators", STATIC, ints(1, CoordinatorCount.MAX)),
+            define("cluster.coordinators", STATIC, ints(1, CoordinatorCount.MAX)),
             define("client.host", STATIC, TEXT),
             define("client.port", STATIC, PORT),
             define("client.advertised-host", STATIC, TEXT),

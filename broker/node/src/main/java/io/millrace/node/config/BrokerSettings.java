@@ -209,7 +209,7 @@ public record BrokerSettings(
             Duration stallTimeout,
             Duration rejoinDelay,
             long metadataLogBytesMax,
-int coordinators) {
+            int coordinators) {
         public Cluster {
             seeds = List.copyOf(seeds);
             metadataVoters = Set.copyOf(metadataVoters);

@@ -199,7 +199,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     }
 
     @Override
-public int coordinators() {
-return startupSettings.cluster().coordinators();
-}
+    public int coordinators() {
+        return startupSettings.cluster().coordinators();
+    }
 }

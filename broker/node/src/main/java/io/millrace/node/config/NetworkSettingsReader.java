@@ -98,7 +98,7 @@ final class NetworkSettingsReader {
                 config.duration("cluster.stall-timeout"),
                 config.duration("cluster.rejoin-delay"),
                 config.bytes("cluster.metadata-log-size"),
-config.integer("cluster.coordinators"));
+                config.integer("cluster.coordinators"));
     }
 
     private Optional<BrokerSettings.SeedsDns> seedsDns() {

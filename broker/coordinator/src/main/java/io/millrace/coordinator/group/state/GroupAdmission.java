@@ -29,13 +29,12 @@ final class GroupAdmission {
     private final GroupTable table;
     private final GroupMembership members;
     private final ClassicGroups classic;
-    
 
     GroupAdmission(GroupTable table, GroupMembership members, ClassicGroups classic) {
         this.table = table;
         this.members = members;
         this.classic = classic;
-        }
+    }
 
     /** Returns why the caller may not send the command, or empty if it may. */
     Optional<ApiError> check(GroupCommand command, Owner caller) {
@@ -154,7 +153,8 @@ final class GroupAdmission {
 
     private Optional<ApiError> checkCreation(ConsumerGroup group, boolean mayCreate, Owner caller) {
         int added = mayCreate && table.group(group.name()).isEmpty() ? 1 : 0;
-        return table.groupCount.check(caller, added, new GroupError.TooManyGroups(group.name(), (int) table.groupCount.limit()));
+        return table.groupCount.check(
+                caller, added, new GroupError.TooManyGroups(group.name(), (int) table.groupCount.limit()));
     }
 
     private static Optional<ApiError> unknown(ConsumerGroup group, String memberId) {

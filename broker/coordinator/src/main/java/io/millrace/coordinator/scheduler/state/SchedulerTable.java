@@ -143,7 +143,9 @@ public final class SchedulerTable {
     void put(IndexEntry entry) {
         if (!entries.add(entry)) {
             // A coordinator with a shorter history may have restored a message under an id that is still finished here.
-            find(entry.getTopicId(), entry.getId()).filter(IndexEntries::isFinished).ifPresent(finished::remove);
+            find(entry.getTopicId(), entry.getId())
+                    .filter(IndexEntries::isFinished)
+                    .ifPresent(finished::remove);
             entries.remove(entry);
             entries.add(entry);
         }

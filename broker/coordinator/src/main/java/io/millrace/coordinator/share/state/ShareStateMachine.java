@@ -180,8 +180,8 @@ public final class ShareStateMachine
         if (context.groups.available(context.caller) <= 0) {
             evictSettings();
         }
-        Optional<ApiError> full =
-                context.groups.check(context.caller, 1, new GroupError.TooManyGroups(name, (int) context.groups.limit()));
+        Optional<ApiError> full = context.groups.check(
+                context.caller, 1, new GroupError.TooManyGroups(name, (int) context.groups.limit()));
         if (full.isPresent()) {
             return rejected(full.get());
         }

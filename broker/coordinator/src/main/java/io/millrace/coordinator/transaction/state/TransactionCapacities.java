@@ -49,7 +49,8 @@ final class TransactionCapacities {
     }
 
     Optional<ApiError> checkGrowth(TransactionMetadata state, Participants after) {
-        var full = new TransactionError.TransactionLimitReached("participants per coordinator", (int) participants.limit());
+        var full = new TransactionError.TransactionLimitReached(
+                "participants per coordinator", (int) participants.limit());
         return participants.check(state.owner(), weight(after) - weight(state.participants()), full);
     }
 

@@ -223,7 +223,8 @@ public final class TransactionStateMachine
     // Producers.
 
     private TransactionReply create(String id, TransactionCommand.Init init) {
-        var limit = new TransactionError.TransactionLimitReached("transactional ids per coordinator", (int) capacities.ids.limit());
+        var limit = new TransactionError.TransactionLimitReached(
+                "transactional ids per coordinator", (int) capacities.ids.limit());
         Optional<ApiError> full = capacities.ids.check(caller, 1, limit);
         Optional<String> evicted = full.flatMap(error -> capacities.evictable(caller, wallMillis()));
         if (id.isEmpty()) {
