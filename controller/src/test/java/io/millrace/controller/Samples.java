@@ -24,6 +24,8 @@ import java.util.function.Supplier;
 public final class Samples {
     public static final UUID TOPIC_UUID = UUID.fromString("0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e");
 
+    public static final int COORDINATORS = 12;
+
     private Samples() {}
 
     public static MetadataCommand.CreateTopic createTopic(
@@ -96,6 +98,11 @@ public final class Samples {
             @Override
             public ControllerSettings controller() {
                 return settings.get();
+            }
+
+            @Override
+            public int coordinators() {
+                return COORDINATORS;
             }
 
             @Override

@@ -268,6 +268,18 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     @Test
+    void longerHistoryDoesNotForgetAMessageThatWasRestoredUnderAFinishedId() {
+        SchedulerTable table = new SchedulerTable(1);
+        table.apply(recordOf(IndexEntry.newBuilder().setId(1).setNumber(1).setStatus(MessageStatus.DELIVERED)));
+        table.apply(recordOf(IndexEntry.newBuilder().setId(1).setStatus(MessageStatus.PENDING)));
+        table.apply(recordOf(IndexEntry.newBuilder().setId(2).setNumber(2).setStatus(MessageStatus.DELIVERED)));
+
+        var loaded = new SchedulerStateMachine(table, new SchedulerStateMachine.Limits(100, 1_000, 1), this, 0);
+        loaded.expire(now);
+        assertThat(loaded.pending()).isEqualTo(1);
+    }
+
+    @Test
     void unknownCommandIsRejected() {
         assertThat(handle(on(TOPIC).build())).matches(SchedulerReply::hasRejected);
     }

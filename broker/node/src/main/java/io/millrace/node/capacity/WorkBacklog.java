@@ -12,12 +12,10 @@ import java.util.function.Supplier;
  */
 public final class WorkBacklog {
     private final Capacity capacity;
-    private final long limit;
 
     /** @param name the metric label */
     public WorkBacklog(String name, long limit) {
         this.capacity = new Capacity(name, limit);
-        this.limit = limit;
     }
 
     /** Counts a task, unless its tenant has used up its share. */
@@ -53,7 +51,12 @@ public final class WorkBacklog {
     }
 
     public long limit() {
-        return limit;
+        return capacity.limit();
+    }
+
+    /** See {@link Capacity#setFraction}. */
+    public void setFraction(double fraction) {
+        capacity.setFraction(fraction);
     }
 
     public CapacityUsage usage() {
