@@ -9,7 +9,6 @@ import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
-import io.millrace.protocol.ByteSize;
 import io.millrace.protocol.record.RecordLimits;
 import java.io.IOException;
 import java.net.URL;
@@ -57,10 +56,6 @@ public final class SettingsLoader {
             "the native protocol now uses millrace.client.port; delete the setting and close the old port",
             "millrace.client.advertised-native-port",
             "the native protocol now uses millrace.client.advertised-port; delete the setting and its port mapping");
-
-    private static final long SMALL_HEAP_BYTES = 768L << 20;
-    /** The value of {@code client.receive-memory} in reference.conf. */
-    private static final long RECEIVE_BYTES_DEFAULT = 64L << 20;
 
     private final List<String> problems = new ArrayList<>();
     private final Config reference = ConfigFactory.defaultReference();
@@ -110,12 +105,9 @@ public final class SettingsLoader {
             Config given = fromOverrides(overrides)
                     .withFallback(fromEnvironment(environment))
                     .withFallback(fromFile);
-            Config defaults = defaultsForHeap(Runtime.getRuntime().maxMemory())
-                    .withFallback(ConfigFactory.parseMap(
-                            Map.of(
-                                    "millrace.cluster.receive-memory",
-                                    Runtime.getRuntime().maxMemory() / 8),
-                            "default of 1/8 of the heap"))
+            Config defaults = MachineDefaults.of(
+                            Runtime.getRuntime().availableProcessors(),
+                            Runtime.getRuntime().maxMemory())
                     .withFallback(millraceReferenceConfigs())
                     .withFallback(reference);
             return given.withFallback(
@@ -146,21 +138,6 @@ public final class SettingsLoader {
         } catch (ConfigException | IllegalArgumentException e) {
             return ConfigFactory.empty(); // SettingsReader reports the invalid value.
         }
-    }
-
-    /** Returns smaller request and response buffers for a heap that the defaults in reference.conf would overflow. */
-    private static Config defaultsForHeap(long heapBytes) {
-        if (heapBytes >= SMALL_HEAP_BYTES) {
-            return ConfigFactory.empty();
-        }
-        long receiveBytes = Math.min(heapBytes / 8, RECEIVE_BYTES_DEFAULT);
-        return ConfigFactory.parseMap(
-                Map.of(
-                        "millrace.client.receive-memory", receiveBytes,
-                        "millrace.client.pending-bytes", heapBytes / 8,
-                        "millrace.client.response-memory", heapBytes / 8,
-                        "millrace.client.connection-bytes", heapBytes / 16),
-                "default for a heap of " + ByteSize.format(heapBytes));
     }
 
     /**

@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalInt;
@@ -141,10 +142,17 @@ public final class PartitionGateway {
         listener.onResponse(target, request, reply, nanos);
     }
 
+    /**
+     * Uses Fibonacci hashing (Knuth, section 6.4). Each of N brokers leads every Nth partition of a topic, so a plain
+     * remainder would leave most routers idle whenever N and their number have a common factor.
+     */
+    static int routerIndex(PartitionKey partition, int routers) {
+        return (int) ((Integer.toUnsignedLong(partition.hashCode() * 0x9E3779B9) * routers) >>> Integer.SIZE);
+    }
+
     private PartitionCall admit(
             PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
-        ActorRef<RequestRouter.Command> router =
-                routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
+        ActorRef<RequestRouter.Command> router = routers.get(routerIndex(target.key(), routers.size()));
         PartitionCall call =
                 new PartitionCall(target, request, deadlineMillis, requiredLeader, clientListener, router, executor);
         int size = request.sizeBytes();

@@ -18,8 +18,9 @@ import java.util.function.Supplier;
  * <p>Thread-safe.
  */
 public final class ReadAheadCache {
-    /** Enough to keep a fast disk busy. Uses 16 MiB at the default response size. */
-    static final int SLOTS = 16;
+    /** Sixteen keep a fast disk busy. A heap above 1 GiB serves more readers, with 1/64 of it at the default fetch size. */
+    static final int SLOTS =
+            (int) Math.max(16, Math.min(128, Runtime.getRuntime().maxMemory() >> 26));
 
     /** The number of requests per slot after which the oldest unclaimed slot may be evicted. */
     private static final int EVICTION_AGE_PER_SLOT = 4;

@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The Netty server of the client ports, which all serve several {@link ClientProtocol protocols}. Thread-safe. */
 public final class ClientListener implements Closeable {
-    /** The event loops only move bytes. Most cores are left to the threads that handle the requests. */
-    private static final int CORES_PER_EVENT_LOOP = 4;
+    /** The event loops only move and encrypt bytes. The other cores are left to the threads that handle requests. */
+    private static final int CORES_PER_EVENT_LOOP = 2;
 
     private static final int ACCEPT_BACKLOG = 1_024;
     private static final long CLOSE_TIMEOUT_SECONDS = 1;
