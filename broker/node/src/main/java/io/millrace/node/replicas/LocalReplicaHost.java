@@ -167,7 +167,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         .topic(partition.topic())
                         .filter(topic -> topic.id() == partition.topicId() && isAssignedLocally(topic, id))
                         .isPresent()
-                && send(id, command);
+                && sharding.sendDirectly(id, command);
     }
 
     /** Starts a partition's replicas on all brokers, unless they are running. */

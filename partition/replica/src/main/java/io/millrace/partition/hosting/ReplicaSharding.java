@@ -3,6 +3,10 @@ package io.millrace.partition.hosting;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.BehaviorSignalInterceptor;
+import akka.actor.typed.PostStop;
+import akka.actor.typed.Signal;
+import akka.actor.typed.TypedActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.sharding.typed.HashCodeMessageExtractor;
 import akka.cluster.sharding.typed.ShardingEnvelope;
@@ -11,8 +15,10 @@ import akka.cluster.sharding.typed.javadsl.Entity;
 import akka.cluster.sharding.typed.javadsl.EntityTypeKey;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 
 /**
@@ -26,6 +32,7 @@ public final class ReplicaSharding {
 
     private final ActorRef<ShardingEnvelope<ReplicaMessage>> region;
     private final CompletableFuture<Boolean> running = new CompletableFuture<>();
+    private final Map<ReplicaId, ActorRef<ReplicaMessage>> entities = new ConcurrentHashMap<>();
 
     /**
      * Initializes the shard region. The shard starts when this broker is Up in its Akka cluster.
@@ -41,7 +48,8 @@ public final class ReplicaSharding {
                             return Optional.of(entity.getEntityId())
                                     .filter(id -> !id.equals(PROBE))
                                     .map(ReplicaId::parse)
-                                    .flatMap(behavior)
+                                    .flatMap(id -> behavior.apply(id)
+                                            .map(replica -> Behaviors.intercept(() -> new Registration(id), replica)))
                                     .orElseGet(() -> Behaviors.receiveMessage(dropped -> Behaviors.stopped()));
                         })
                         .withRole(BrokerRole.of(brokerId))
@@ -61,5 +69,46 @@ public final class ReplicaSharding {
             region.tell(new ShardingEnvelope<>(to.entityId(), message));
         }
         return accepted;
+    }
+
+    /**
+     * Like {@link #send}, but bypasses the region and the shard if the replica is running, because all replicas share
+     * those two actors. The message can overtake earlier ones.
+     */
+    public boolean sendDirectly(ReplicaId to, ReplicaMessage message) {
+        ActorRef<ReplicaMessage> entity = entities.get(to);
+        if (entity == null) {
+            return send(to, message);
+        }
+        entity.tell(message);
+        return true;
+    }
+
+    /** The interceptor that keeps an entity in {@link #entities} while it runs. */
+    private final class Registration extends BehaviorSignalInterceptor<ReplicaMessage> {
+        private final ReplicaId id;
+
+        Registration(ReplicaId id) {
+            this.id = id;
+        }
+
+        @Override
+        public Behavior<ReplicaMessage> aroundStart(
+                TypedActorContext<ReplicaMessage> context, PreStartTarget<ReplicaMessage> target) {
+            Behavior<ReplicaMessage> started = target.start(context);
+            if (Behavior.isAlive(started)) {
+                entities.put(id, context.asJava().getSelf());
+            }
+            return started;
+        }
+
+        @Override
+        public Behavior<ReplicaMessage> aroundSignal(
+                TypedActorContext<ReplicaMessage> context, Signal signal, SignalTarget<ReplicaMessage> target) {
+            if (signal instanceof PostStop) {
+                entities.remove(id, context.asJava().getSelf());
+            }
+            return target.apply(context, signal);
+        }
     }
 }
