@@ -17,7 +17,7 @@ import java.util.zip.CRC32C;
 final class RedoFile implements Closeable {
     private static final int CRC = 8;
     private static final int LENGTH = 12;
-    private static final int HEADER_BYTES = 16;
+    static final int HEADER_BYTES = 16;
 
     /** The maximum size of the records of one group. */
     static final int GROUP_BYTES_MAX = BufferPool.BUFFER_BYTES - HEADER_BYTES;
@@ -70,22 +70,19 @@ final class RedoFile implements Closeable {
         }
     }
 
-    /** Durably appends one group and returns its size in bytes. After a failure, nothing more may be appended. */
-    int append(List<RedoRecord> records) throws IOException {
-        ByteBuffer group = BufferPool.SHARED.acquire();
-        try {
-            group.putLong(salt + end).position(HEADER_BYTES);
-            records.forEach(record -> record.writeTo(group));
-            int length = group.position();
-            group.putInt(LENGTH, length).putInt(CRC, checksum(group, length));
-            group.put(ZEROS, 0, padded(length) - length);
-            file.write(group.flip(), end);
-            file.flush();
-            end += padded(length);
-            return padded(length);
-        } finally {
-            BufferPool.SHARED.release(group);
-        }
+    /**
+     * Durably appends one group and returns its size in bytes. After a failure, nothing more may be appended.
+     *
+     * @param group has space for the header, and then records up to its position
+     */
+    int append(ByteBuffer group) throws IOException {
+        int length = group.position();
+        group.putLong(0, salt + end).putInt(LENGTH, length).putInt(CRC, checksum(group, length));
+        group.put(ZEROS, 0, padded(length) - length);
+        file.write(group.flip(), end);
+        file.flush();
+        end += padded(length);
+        return padded(length);
     }
 
     /**

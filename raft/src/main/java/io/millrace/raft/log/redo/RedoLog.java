@@ -12,25 +12,28 @@ import io.millrace.raft.model.Invariant;
 import io.millrace.raft.model.Payload;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.NavigableMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -68,13 +71,15 @@ public final class RedoLog implements AutoCloseable {
     /** After a failed checkpoint, a full disk causes no other one for this multiple of its duration. */
     private static final int RETRY_PAUSE_FACTOR = 10;
 
-    private record Pending(RedoRecord record, CompletableFuture<Void> durable) {}
+    /** Enough concurrent fsyncs to keep a disk's queue busy. */
+    private static final int FLUSH_THREADS_MAX = 8;
 
     /** A log's latest record. Its earlier segments were flushed before they were closed. */
     private record Latest(SegmentWriter segment, CompletableFuture<Void> durable) {}
 
-    /** Where the work runs. Neither executor may interrupt a task, because that closes the file that it is using. */
-    record Threads(Executor commits, Executor checkpoints, Runnable shutdown, LongSupplier clockNanos) {}
+    /** Where the work runs. No executor may interrupt a task, because that closes the file that it is using. */
+    record Threads(
+            Executor commits, Executor checkpoints, Executor flushes, Runnable shutdown, LongSupplier clockNanos) {}
 
     private final Storage directory;
     private final RedoReplay.Logs replicas;
@@ -83,7 +88,9 @@ public final class RedoLog implements AutoCloseable {
     private final LongSupplier salts;
     private final LongConsumer fsyncNanos;
     private final RedoPolicy policy = new RedoPolicy();
-    private final Queue<Pending> queue = new ConcurrentLinkedQueue<>();
+    /** Changed only under its own lock, so that a group gets no more records once it has been removed. */
+    private final Deque<RedoGroup> queue = new ConcurrentLinkedDeque<>();
+
     private final AtomicLong queuedBytes = new AtomicLong();
     private final AtomicLong unwrittenBytes = new AtomicLong();
     private final Runnable scheduleCommit = this::scheduleCommit;
@@ -126,7 +133,7 @@ public final class RedoLog implements AutoCloseable {
     }
 
     /**
-     * Replays the redo log, and starts its two threads. No log may be open yet.
+     * Replays the redo log, and starts its threads. No log may be open yet.
      *
      * @param replicas the parent of the logs' directories
      * @param bytesMax the size on disk at which appends are refused; a checkpoint starts at half of it
@@ -144,6 +151,7 @@ public final class RedoLog implements AutoCloseable {
         Threads threads = new Threads(
                 commits,
                 checkpoints,
+                flushExecutor(Runtime.getRuntime().availableProcessors()),
                 () -> {
                     commits.shutdown();
                     checkpoints.shutdown();
@@ -154,6 +162,31 @@ public final class RedoLog implements AutoCloseable {
         var unused = checkpoints.scheduleWithFixedDelay(
                 log::checkpoint, CHECKPOINT_SECONDS, CHECKPOINT_SECONDS, TimeUnit.SECONDS);
         return log;
+    }
+
+    /**
+     * Returns the executor on which a checkpoint flushes segments, with one thread for two cores, including the caller.
+     * It has no queue: the caller runs a task if no other thread can. Idle threads end, so it needs no shutdown.
+     */
+    static Executor flushExecutor(int cores) {
+        int helpers = Math.min(cores / 2, FLUSH_THREADS_MAX) - 1;
+        if (helpers <= 0) {
+            return Runnable::run;
+        }
+        Executor pool = new ThreadPoolExecutor(
+                0,
+                helpers,
+                2 * CHECKPOINT_SECONDS,
+                TimeUnit.SECONDS,
+                new SynchronousQueue<>(),
+                new DefaultThreadFactory("redo-flush", true));
+        return task -> {
+            try {
+                pool.execute(task);
+            } catch (RejectedExecutionException | OutOfMemoryError noThread) {
+                task.run();
+            }
+        };
     }
 
     /**
@@ -272,8 +305,19 @@ public final class RedoLog implements AutoCloseable {
     }
 
     private void enqueue(RedoRecord record, CompletableFuture<Void> durable) {
-        queuedBytes.addAndGet(record.sizeBytes());
-        queue.add(new Pending(record, durable));
+        int bytes = record.sizeBytes();
+        RedoGroup group;
+        int position;
+        synchronized (queue) {
+            group = queue.peekLast();
+            if (group == null || group.sizeBytes() + bytes > RedoFile.GROUP_BYTES_MAX) {
+                group = new RedoGroup();
+                queue.add(group);
+            }
+            position = group.reserve(bytes, durable);
+        }
+        queuedBytes.addAndGet(bytes);
+        group.copy(record, position);
     }
 
     private void awaitCommit(CompletableFuture<Void> durable) {
@@ -284,31 +328,35 @@ public final class RedoLog implements AutoCloseable {
     }
 
     private void commitGroup() {
-        List<Pending> group = new ArrayList<>();
         writeLock.lock();
         try {
-            int bytes = 0;
-            for (Pending next = queue.peek();
-                    next != null && bytes + next.record().sizeBytes() <= RedoFile.GROUP_BYTES_MAX;
-                    next = queue.peek()) {
-                bytes += next.record().sizeBytes();
-                group.add(queue.remove());
+            RedoGroup group;
+            synchronized (queue) {
+                group = queue.poll();
             }
-            queuedBytes.addAndGet(-bytes);
-            if (!group.isEmpty()) {
-                write(group.stream().map(Pending::record).toList());
+            if (group != null) {
+                commit(group);
             }
-            group.forEach(pending -> pending.durable().complete(null));
-        } catch (IOException | RuntimeException | OutOfMemoryError e) {
-            onFailure("write to", e);
-            closeCurrent();
-            group.forEach(pending -> pending.durable().completeExceptionally(e));
         } finally {
             writeLock.unlock();
         }
     }
 
-    private void write(List<RedoRecord> records) throws IOException {
+    private void commit(RedoGroup group) {
+        queuedBytes.addAndGet(-group.sizeBytes());
+        try {
+            write(group.awaitRecords(), group.waiting().size());
+            group.waiting().forEach(durable -> durable.complete(null));
+        } catch (IOException | RuntimeException | OutOfMemoryError e) {
+            onFailure("write to", e);
+            closeCurrent();
+            group.waiting().forEach(durable -> durable.completeExceptionally(e));
+        } finally {
+            group.release();
+        }
+    }
+
+    private void write(ByteBuffer group, int records) throws IOException {
         if (closed) {
             throw new ClosedChannelException();
         }
@@ -321,9 +369,9 @@ public final class RedoLog implements AutoCloseable {
             directory.syncDirectory();
         }
         long startNanos = System.nanoTime();
-        long total = fileBytes.addAndGet(current.append(records));
+        long total = fileBytes.addAndGet(current.append(group));
         fsyncNanos.accept(System.nanoTime() - startNanos);
-        policy.onGroup(records.size());
+        policy.onGroup(records);
         if (total >= bytesMax / 2 && checkpointScheduled.compareAndSet(false, true)) {
             threads.checkpoints().execute(this::checkpoint);
         }
@@ -409,25 +457,27 @@ public final class RedoLog implements AutoCloseable {
 
     /** A failed fsync cannot be repeated, so the records of that segment are written to it again. */
     private void flushSegments() throws IOException {
-        Set<String> failed = new TreeSet<>();
-        logs.forEach((log, latest) -> {
-            try {
-                latest.segment().flushDeferred();
-            } catch (IOException e) {
-                if (failed.isEmpty()) {
-                    LOG.warn(
-                            "Cannot flush the replica {}; restoring it and any others from the redo log: {}",
-                            log,
-                            e.getMessage());
-                }
-                failed.add(log);
-            }
-        });
+        NavigableMap<String, IOException> failed = new ConcurrentSkipListMap<>();
+        List<CompletableFuture<Void>> flushes = new ArrayList<>();
+        logs.forEach((log, latest) -> flushes.add(CompletableFuture.runAsync(
+                () -> {
+                    try {
+                        latest.segment().flushDeferred();
+                    } catch (IOException e) {
+                        failed.put(log, e);
+                    }
+                },
+                threads.flushes())));
+        CompletableFuture.allOf(flushes.toArray(CompletableFuture<?>[]::new)).join();
         if (!failed.isEmpty()) {
+            LOG.warn(
+                    "Cannot flush the replica {}; restoring it and any others from the redo log: {}",
+                    failed.firstKey(),
+                    failed.firstEntry().getValue().getMessage());
             // The new file may have a barrier. No further one can follow, because it would wait for this checkpoint.
             List<String> files = new ArrayList<>(sealFiles());
             files.retainAll(directory.list()); // An earlier checkpoint may have failed after deleting some.
-            new RedoReplay(replicas, failed::contains).replay(directory, files, (problem, oneGroup) -> {
+            new RedoReplay(replicas, failed::containsKey).replay(directory, files, (problem, oneGroup) -> {
                 throw new IOException(problem);
             });
         }

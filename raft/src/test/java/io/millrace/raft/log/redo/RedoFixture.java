@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -16,6 +17,7 @@ import java.util.function.LongSupplier;
 public final class RedoFixture {
     public final SimulatedStorage storage;
     LongSupplier clockNanos = () -> 0;
+    Executor flushes = Runnable::run;
     public final RedoLog log;
     public final BlockingQueue<Runnable> commits = new LinkedBlockingQueue<>();
     final Queue<Runnable> checkpoints = new ArrayDeque<>();
@@ -26,7 +28,12 @@ public final class RedoFixture {
                 storage,
                 logsOf(name -> Optional.of(replicas.apply(name))),
                 bytesMax,
-                new RedoLog.Threads(commits::add, checkpoints::add, () -> {}, () -> clockNanos.getAsLong()),
+                new RedoLog.Threads(
+                        commits::add,
+                        checkpoints::add,
+                        task -> flushes.execute(task),
+                        () -> {},
+                        () -> clockNanos.getAsLong()),
                 random::nextLong,
                 nanos -> {});
         log.policy().onGroup(2);

@@ -15,14 +15,20 @@ import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.model.Entry;
+import io.millrace.testing.Await;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -89,6 +95,87 @@ class RedoLogTest {
 
         assertThat(RedoFile.names(redo.storage)).isEmpty();
         append(log);
+    }
+
+    @Test
+    void checkpointStartsAllFlushesAndKeepsItsFilesUntilTheLastHasEnded() throws Exception {
+        append(open(storage, "a"));
+        assertThat(open(new SimulatedStorage(), "b").appendShared(entries)).isPresent();
+        redo.commit();
+        var flushes = new LinkedBlockingQueue<Runnable>();
+        redo.flushes = flushes::add;
+        Thread checkpoint = new Thread(redo.log::checkpoint);
+        checkpoint.start();
+
+        Await.until("both flushes have started", () -> flushes.size() == 2);
+        flushes.remove().run();
+        Await.until("the checkpoint waits", () -> checkpoint.getState() == Thread.State.WAITING);
+        assertThat(RedoFile.names(redo.storage)).isNotEmpty();
+
+        flushes.remove().run();
+        checkpoint.join();
+        assertThat(RedoFile.names(redo.storage)).isEmpty();
+    }
+
+    @Test
+    void groupIsNotWrittenBeforeEveryRecordIsCopiedIntoIt() throws Exception {
+        RedoGroup group = new RedoGroup();
+        RedoRecord slow = RedoRecord.barrier("slow");
+        RedoRecord fast = RedoRecord.barrier("fast");
+        int slowPosition = group.reserve(slow.sizeBytes(), new CompletableFuture<>());
+        group.copy(fast, group.reserve(fast.sizeBytes(), new CompletableFuture<>()));
+        FutureTask<ByteBuffer> records = new FutureTask<>(group::awaitRecords);
+        Thread commit = new Thread(records);
+        commit.start();
+
+        Await.until("the commit waits", () -> commit.getState() == Thread.State.WAITING);
+        group.copy(slow, slowPosition);
+
+        ByteBuffer bytes = records.get().flip().position(RedoFile.HEADER_BYTES);
+        assertThat(RedoRecord.readFrom(bytes).log()).isEqualTo("slow");
+        assertThat(RedoRecord.readFrom(bytes).log()).isEqualTo("fast");
+        assertThat(bytes.remaining()).isZero();
+    }
+
+    @Test
+    void concurrentAppendsOfManyLogsSurviveACrash() throws Exception {
+        List<SimulatedStorage> disks =
+                Stream.generate(SimulatedStorage::new).limit(4).toList();
+        redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 30, new Random(1));
+        entries.addAll(entriesAfter(entries, 300, 1, 3_000));
+        List<FutureTask<CompletableFuture<Void>>> writers = new ArrayList<>();
+        for (SimulatedStorage disk : disks) {
+            SegmentedLog log = open(disk, "" + writers.size());
+            writers.add(new FutureTask<>(() -> {
+                CompletableFuture<Void> durable = new CompletableFuture<>();
+                for (Entry entry : entries) {
+                    durable = Await.until(
+                                    "the append is shared",
+                                    () -> {
+                                        redo.log.policy().onGroup(2);
+                                        return log.appendShared(List.of(entry));
+                                    },
+                                    Optional::isPresent)
+                            .orElseThrow()
+                            .durable();
+                    Optional.ofNullable(redo.commits.poll()).ifPresent(Runnable::run);
+                }
+                return durable;
+            }));
+        }
+        writers.forEach(writer -> new Thread(writer).start());
+        for (var writer : writers) {
+            writer.get().get();
+        }
+
+        redo.storage.crash(new Random(1));
+        disks.forEach(disk -> disk.crash(new Random(1)));
+        RedoReplay.run(redo.storage, RedoFixture.logsOf(name -> Optional.of(disks.get(Integer.parseInt(name)))));
+        for (SimulatedStorage disk : disks) {
+            assertThat(SegmentedLog.open(disk, LogSettings.DEFAULT, OffsetReader.recordBatches())
+                            .read(1, 300, 1 << 30))
+                    .isEqualTo(entries);
+        }
     }
 
     @Test

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
+import java.util.concurrent.Executor;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +35,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 class RedoSimulationTest {
     private static final int SEEDS = Integer.getInteger("millrace.redo.seeds", 600);
     private static final LogSettings SETTINGS = new LogSettings(8_000, 500, 1_024);
+
+    /** Each log has its own disk, so a seed has the same result in any order of the flushes. */
+    private static final Executor PARALLEL_FLUSHES = RedoLog.flushExecutor(6);
 
     private static final String LOST = "a durable entry was lost";
     private static final String RETURNED = "a truncated entry has returned";
@@ -84,6 +88,7 @@ class RedoSimulationTest {
 
         void run() throws IOException {
             for (int life = 0; life < 6; life++) {
+                redo.flushes = life % 2 == 0 ? Runnable::run : PARALLEL_FLUSHES;
                 for (Replica replica : replicas) {
                     replica.open();
                 }

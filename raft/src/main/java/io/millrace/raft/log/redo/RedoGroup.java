@@ -1,0 +1,75 @@
+package io.millrace.raft.log.redo;
+
+import io.millrace.raft.log.storage.BufferPool;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The records that share one write and one fsync. Each appending thread reserves space under the queue's lock, and then
+ * copies its record without a lock. The commit thread, which all partitions share, therefore copies nothing.
+ */
+final class RedoGroup {
+    private @Nullable ByteBuffer buffer;
+    private final List<CompletableFuture<Void>> waiting = new ArrayList<>();
+    private final Semaphore copied = new Semaphore(0);
+    private volatile @Nullable Throwable failure;
+    private int sizeBytes;
+
+    RedoGroup() {
+        try {
+            buffer = BufferPool.SHARED.acquire();
+        } catch (OutOfMemoryError e) {
+            failure = e; // It fails in its turn, because a checkpoint relies on records completing in order.
+        }
+    }
+
+    int sizeBytes() {
+        return sizeBytes;
+    }
+
+    /** Returns one future for each record, in their order. */
+    List<CompletableFuture<Void>> waiting() {
+        return waiting;
+    }
+
+    /** Returns the position of the next record, which the caller must pass to {@link #copy}. */
+    int reserve(int bytes, CompletableFuture<Void> durable) {
+        int position = RedoFile.HEADER_BYTES + sizeBytes;
+        waiting.add(durable);
+        sizeBytes += bytes;
+        return position;
+    }
+
+    void copy(RedoRecord record, int position) {
+        try {
+            if (buffer != null) {
+                record.writeTo(buffer.duplicate().position(position));
+            }
+        } catch (RuntimeException | Error e) {
+            failure = e; // The space still has the bytes of the buffer's last use, which must not be logged.
+        } finally {
+            copied.release();
+        }
+    }
+
+    /** Waits for all copies, and returns the buffer, positioned after them. The group must have left the queue. */
+    ByteBuffer awaitRecords() throws IOException {
+        copied.acquireUninterruptibly(waiting.size());
+        if (failure != null || buffer == null) {
+            throw new IOException("cannot encode a record: " + failure, failure);
+        }
+        return buffer.position(RedoFile.HEADER_BYTES + sizeBytes);
+    }
+
+    /** Returns the buffer to its pool. Call it once, after {@link #awaitRecords}. */
+    void release() {
+        if (buffer != null) {
+            BufferPool.SHARED.release(buffer);
+        }
+    }
+}
