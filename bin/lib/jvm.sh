@@ -42,10 +42,34 @@ has_huge_pages() {
   grep -qsE '\[(always|madvise)\]' /sys/kernel/mm/transparent_hugepage/enabled
 }
 
-# Sets SERVER_FLAGS. The argument is the kind of heap, 'fixed' or 'elastic'.
+# Prints the heap limit in MiB of a broker that has its machine or container to itself: 512 MiB per core, from 1 to
+# 8 GiB. It grows only to a quarter of the memory, so that the page cache keeps most. A JVM reports the cores and that
+# quarter, its own default, because it knows the limits of every kind of container.
+scaled_heap_mib() {
+  local option report='' probe=(-XX:+UseG1GC -Xms8m -Xlog:gc+init) cores mib=0
+  cores=$(getconf _NPROCESSORS_ONLN 2>/dev/null) || cores=
+  for option in ${MILLRACE_JAVA_OPTS:-}; do
+    case "$option" in -XX:ActiveProcessorCount=* | -XX:MaxRAM=*) probe+=("$option") && cores= ;; esac
+  done
+  if [[ $cores != [12] ]]; then
+    # The variables could load an agent.
+    report=$(JAVA_TOOL_OPTIONS='' JDK_JAVA_OPTIONS='' "$JAVA" "${probe[@]}" -version 2>/dev/null) || true
+  fi
+  local pattern='total, ([0-9]+) available.*Heap Max Capacity: ([0-9]+)([MG])'
+  if [[ $report =~ $pattern ]]; then
+    cores=${BASH_REMATCH[1]} mib=${BASH_REMATCH[2]}
+    [ "${BASH_REMATCH[3]}" = M ] || mib=$((mib * 1024))
+    mib=$((mib < cores * 512 ? mib : cores * 512))
+  fi
+  echo $((mib < 1024 ? 1024 : mib > 8192 ? 8192 : mib))
+}
+
+# Sets SERVER_FLAGS. The argument is the kind of heap: 'fixed' or 'elastic' for JVMs that share a machine, or 'scaled'
+# for a fixed heap that is larger on a large machine. The last needs JAVA.
 server_flags() {
   SERVER_FLAGS=("${COMMON_FLAGS[@]}" -XX:+ExitOnOutOfMemoryError "${HEAP_FLAGS[@]}" "${COMPILER_FLAGS[@]}")
   if is_java_17; then SERVER_FLAGS+=("${JAVA_17_FLAGS[@]}"); fi
+  if [ "$1" = scaled ]; then SERVER_FLAGS+=("-XX:ErgoHeapSizeLimit=$(scaled_heap_mib)m"); fi
   if [ "$1" = elastic ]; then
     SERVER_FLAGS+=("${ELASTIC_HEAP_FLAGS[@]}")
   elif has_huge_pages; then

@@ -16,7 +16,7 @@ stop                 Stop the brokers and the demo. The data is kept for the nex
   --demo                 also run 'millrace demo', an order-processing workload, in the background
   --secure               use TLS, authentication and ACLs, with the files in DIR/security. The data then stays secure
   --tiered               give the brokers an object store for tiered topics, in DIR/store. The data then keeps it
-  --fixed-heap           size the heaps as 'broker start' does, for benchmarks; by default they grow with the load
+  --fixed-heap           give each broker a fixed heap of 1 GiB, for benchmarks; by default they grow with the load
   --file FILE            the file to produce; default: Millrace's README.md
   --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data
   --base-port N          client ports N, N+1, ...; default: 9092      (\$MILLRACE_QUICKSTART_BASE_PORT)

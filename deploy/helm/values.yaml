@@ -45,7 +45,9 @@ serviceAccountName: default
 
 # Further broker settings in HOCON, such as "millrace.retention-time = 7 days".
 config: ""
-javaOptions: -Xmx1g
+# JVM options, such as -Xmx4g. The default heap is 1 GiB with the resources below. With more, it grows to 512 MiB per
+# core, up to a quarter of the memory limit and 8 GiB.
+javaOptions: ""
 
 resources:
   requests: {cpu: "1", memory: 2Gi}

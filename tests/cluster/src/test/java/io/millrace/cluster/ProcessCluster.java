@@ -59,6 +59,10 @@ public final class ProcessCluster implements AutoCloseable {
     /** Disables the C2 compiler, which does not pay off for short-lived processes and slows their startup. */
     private static final String FAST_STARTUP_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
+    /** The brokers share this machine, so their heaps must not grow with it. They see as many cores as this JVM does. */
+    private static final String MACHINE_OPTIONS = "-XX:ErgoHeapSizeLimit=1g -XX:ActiveProcessorCount="
+            + Runtime.getRuntime().availableProcessors();
+
     private static final ObjectMapper JSON = new ObjectMapper();
     public static final Path HOME = Checkout.ROOT;
 
@@ -341,7 +345,9 @@ public final class ProcessCluster implements AutoCloseable {
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
         builder.environment().put("MILLRACE_BOOTSTRAP", String.join(",", addresses()));
         builder.environment()
-                .put("MILLRACE_JAVA_OPTS", ProcessCoverage.addAgent(optimizing ? "" : FAST_STARTUP_OPTIONS));
+                .put(
+                        "MILLRACE_JAVA_OPTS",
+                        ProcessCoverage.addAgent(MACHINE_OPTIONS + (optimizing ? "" : " " + FAST_STARTUP_OPTIONS)));
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         return builder;
     }

@@ -1,0 +1,50 @@
+package io.millrace.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.testing.Checkout;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The heap that a real JVM chooses with the options of {@code bin/lib/jvm.sh}. */
+class DefaultHeapTest {
+    @ParameterizedTest
+    @CsvSource({
+        "scaled, 2, 64g, 1024",
+        "scaled, 4, 64g, 2048",
+        "scaled, 16, 10g, 2560",
+        "scaled, 64, 256g, 8192",
+        "scaled, 16, 2g, 1024",
+        "scaled, 16, 1g, 512",
+        "scaled, 16, 64g -Xmx3g, 3072",
+        "scaled, 2, 8g -XX:MinHeapSize=2g, 2048",
+        "elastic, 16, 64g, 1024"
+    })
+    void heapGrowsWithTheCoresUpToAQuarterOfTheMemory(String kind, int cores, String memory, long heapMib)
+            throws Exception {
+        String script =
+                """
+                . bin/lib/jvm.sh
+                server_flags "$0"
+                "$JAVA" "${SERVER_FLAGS[@]}" $MILLRACE_JAVA_OPTS -XX:InitialRAMPercentage=0 -XX:+PrintFlagsFinal -version
+                """;
+        ProcessBuilder builder = new ProcessBuilder("bash", "-euc", script, kind)
+                .directory(Checkout.ROOT.toFile())
+                .redirectErrorStream(true);
+        builder.environment()
+                .put(
+                        "JAVA",
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        builder.environment().put("MILLRACE_JAVA_OPTS", "-XX:ActiveProcessorCount=" + cores + " -XX:MaxRAM=" + memory);
+
+        try (var output = builder.start().getInputStream()) {
+            assertThat(new String(output.readAllBytes(), StandardCharsets.UTF_8).lines())
+                    .filteredOn(line -> line.contains(" MaxHeapSize "))
+                    .singleElement()
+                    .asString()
+                    .contains("= " + (heapMib << 20) + " ");
+        }
+    }
+}
