@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
 /** A command that compares cases with their baselines, and stops its servers when the process exits. */
 abstract class PairedBench implements Callable<Integer> {
     @Option(names = "--runs", paramLabel = "N", description = "Interleaved runs, after the warm-up. Default: 3.")
-    private int runs = 3;
+    int runs = 3;
 
     @Option(names = "--seconds", paramLabel = "N", description = "Duration of a producer's run. Default: 5.")
     int seconds = 5;
@@ -56,7 +56,11 @@ abstract class PairedBench implements Callable<Integer> {
     }
 
     MillraceCluster startCluster(String javaOptions, Path directory) throws Exception {
-        MillraceCluster cluster = closeLater(new MillraceCluster(home, javaOptions, directory, basePort, false));
+        return startCluster(javaOptions, directory, false);
+    }
+
+    MillraceCluster startCluster(String javaOptions, Path directory, boolean secure) throws Exception {
+        MillraceCluster cluster = closeLater(new MillraceCluster(home, javaOptions, directory, basePort, secure));
         cluster.start();
         return cluster;
     }
