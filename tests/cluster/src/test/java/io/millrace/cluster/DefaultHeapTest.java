@@ -28,7 +28,8 @@ class DefaultHeapTest {
                 """
                 . bin/lib/jvm.sh
                 server_flags "$0"
-                "$JAVA" "${SERVER_FLAGS[@]}" $MILLRACE_JAVA_OPTS -XX:InitialRAMPercentage=0 -XX:+PrintFlagsFinal -version
+                "$JAVA" "${SERVER_FLAGS[@]}" $MILLRACE_JAVA_OPTS -XX:InitialRAMPercentage=0 \
+                  -XX:+PrintFlagsFinal -version
                 """;
         ProcessBuilder builder = new ProcessBuilder("bash", "-euc", script, kind)
                 .directory(Checkout.ROOT.toFile())

@@ -18,7 +18,7 @@ import java.util.function.Supplier;
  * <p>Thread-safe.
  */
 public final class ReadAheadCache {
-    /** Sixteen keep a fast disk busy. A heap above 1 GiB serves more readers, with 1/64 of it at the default fetch size. */
+    /** Sixteen keep a fast disk busy. A heap above 1 GiB gets more, which use up to 1/64 of it by default. */
     static final int SLOTS =
             (int) Math.max(16, Math.min(128, Runtime.getRuntime().maxMemory() >> 26));
 

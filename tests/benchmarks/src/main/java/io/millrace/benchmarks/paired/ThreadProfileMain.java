@@ -28,14 +28,13 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** The shares of a broker's busiest threads. A thread with a tenth of the work lets the broker use at most ten cores. */
+/** The shares of a broker's busiest threads. A thread with a tenth of the work limits the broker to ten cores. */
 @Command(
         name = "bin/bench threads",
         mixinStandardHelpOptions = true,
-        description =
-                "Prints the share of a broker's CPU time that the busiest thread of each pool uses, on the broker where it is"
-                        + " highest. Eight Kafka producers write keyed records of 1 KiB to 100 partitions, and eight consumers read them."
-                        + " Linux only.")
+        description = "Prints the share of a broker's CPU time that the busiest thread of each pool uses, on the"
+                + " broker where it is highest. Eight Kafka producers write keyed records of 1 KiB to 100"
+                + " partitions, and eight consumers read them. Linux only.")
 final class ThreadProfileMain extends PairedBench {
     private static final String TOPIC = "threads";
     private static final int PARTITIONS = 100;
