@@ -86,6 +86,23 @@ class PeerConnectionsTest {
         sick.awaitRoute(healthy, healthy);
     }
 
+    /** From nine brokers on, a timer paces the updates of the routes. */
+    @Test
+    void largeClusterFindsAllRoutesAndDetectsAnExit() throws Exception {
+        timeout = SHORT_TIMEOUT;
+        loops = 1;
+        TestPeer first = broker(1);
+        for (int id = 2; id <= 10; id++) {
+            broker(id).connections.addPeer(first.id());
+        }
+        Await.until("all brokers are linked", () -> open.stream().allMatch(peer -> peer.connections.count() == 9));
+
+        open.remove(0).close();
+
+        Await.until("all have noticed", () -> open.stream()
+                .noneMatch(peer -> peer.connections.routes().containsKey(1)));
+    }
+
     @Test
     void heartbeatOfRelease2HasNoVitalsAndAllowsNoDataConnections() {
         ByteBuffer frame = ByteBuffer.allocate(20).putLong(0, 5);

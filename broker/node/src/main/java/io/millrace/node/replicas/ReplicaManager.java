@@ -1,7 +1,5 @@
 package io.millrace.node.replicas;
 
-import java.util.ArrayList;
-import java.util.List;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -28,9 +26,11 @@ import io.millrace.raft.routing.GroupKey;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
@@ -108,9 +108,9 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     private final ReplicaOpenQueue toOpen;
 
     /** Deleted topics whose replicas have not been told yet. No client can address them any more. */
-private final List<TopicMetadata> deletedTopics = new ArrayList<>();
+    private final List<TopicMetadata> deletedTopics = new ArrayList<>();
 
-/** Replicas that were removed before they had started, so that no actor deletes their files. */
+    /** Replicas that were removed before they had started, so that no actor deletes their files. */
     private final Set<ReplicaId> removedUnopened = new HashSet<>();
     /** Target replica sets that have not been sent to the replicas yet. */
     private final Map<ReplicaId, PartitionControl.Reassign> unsentReassignments = new LinkedHashMap<>();
@@ -213,7 +213,7 @@ private final List<TopicMetadata> deletedTopics = new ArrayList<>();
             return this;
         }
         ClusterMetadata metadata = message.state().metadata();
-        
+
         NavigableMap<String, TopicMetadata> before = topics;
         topics = metadata.topics();
         int changed = 0;
@@ -221,20 +221,20 @@ private final List<TopicMetadata> deletedTopics = new ArrayList<>();
             TopicMetadata now = topics.get(topic.name());
             if (now == null || now.id() != topic.id()) {
                 deletedTopics.add(topic);
-changed++;
-}
-}
-for (TopicMetadata topic : topics.values()) {
+                changed++;
+            }
+        }
+        for (TopicMetadata topic : topics.values()) {
             TopicMetadata known = before.get(topic.name());
             if (!topic.equals(known)) { // cheap, because an unchanged topic is the same object
-changed++;
+                changed++;
                 applyTopic(topic, Optional.ofNullable(known).filter(earlier -> earlier.id() == topic.id()));
             }
         }
         toOpen.onTopicsChanged(caughtUp ? changed : 0, nowMillis());
-cleanupNeeded |= !caughtUp;
-caughtUp = true;
-if (!retention.get().equals(lastRetention)) {
+        cleanupNeeded |= !caughtUp;
+        caughtUp = true;
+        if (!retention.get().equals(lastRetention)) {
             lastRetention = retention.get();
             assigned.stream().filter(replica -> !toOpen.isWaiting(replica)).forEach(toReconfigure::add);
         }
@@ -297,20 +297,21 @@ if (!retention.get().equals(lastRetention)) {
     }
 
     private static long nowMillis() {
-return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
-}
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
 
-private void deleteTopics() {
-for (TopicMetadata topic : deletedTopics) {
-for (int partition = 0; partition < topic.partitionCount(); partition++) {
-delete(replicaOf(topic, partition), "its topic was deleted");
-}
-}
-directory.tell(new LeaderDirectory.RemoveTopics(deletedTopics.stream().map(TopicMetadata::id).collect(Collectors.toSet())));
-deletedTopics.clear();
-}
+    private void deleteTopics() {
+        for (TopicMetadata topic : deletedTopics) {
+            for (int partition = 0; partition < topic.partitionCount(); partition++) {
+                delete(replicaOf(topic, partition), "its topic was deleted");
+            }
+        }
+        directory.tell(new LeaderDirectory.RemoveTopics(
+                deletedTopics.stream().map(TopicMetadata::id).collect(Collectors.toSet())));
+        deletedTopics.clear();
+    }
 
-private void delete(ReplicaId replica, String reason) {
+    private void delete(ReplicaId replica, String reason) {
         boolean hasStarted = toOpen.remove(replica);
         toReconfigure.remove(replica);
         unsentReassignments.remove(replica);
@@ -340,10 +341,10 @@ private void delete(ReplicaId replica, String reason) {
      * of a replica that has just been reassigned to this broker.
      */
     private void sendPending() {
-boolean isPaused = toOpen.isPaused(nowMillis());
-if (!isPaused && !deletedTopics.isEmpty()) {
-deleteTopics();
-}
+        boolean isPaused = toOpen.isPaused(nowMillis());
+        if (!isPaused && !deletedTopics.isEmpty()) {
+            deleteTopics();
+        }
         if ((cleanupNeeded || !removedUnopened.isEmpty()) && !cleanupRunning) {
             startCleanup(
                     cleanupNeeded
@@ -356,9 +357,9 @@ deleteTopics();
             return;
         }
         if (!isPaused) {
-toOpen.openNext(nowMillis(), replica -> replicas.send(replica, ReplicaMessage.Open.INSTANCE));
-}
-toReconfigure.removeIf(replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE));
+            toOpen.openNext(nowMillis(), replica -> replicas.send(replica, ReplicaMessage.Open.INSTANCE));
+        }
+        toReconfigure.removeIf(replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE));
         unsentReassignments
                 .entrySet()
                 .removeIf(command -> !canWait(command.getKey()) && replicas.send(command.getKey(), command.getValue()));

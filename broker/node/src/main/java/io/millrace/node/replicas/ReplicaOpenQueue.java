@@ -26,15 +26,15 @@ public final class ReplicaOpenQueue {
     static final long OPENING_MILLIS_MAX = 3_000;
 
     /** An update of more topics than this is part of a large request. */
-static final int BURST_TOPICS = 8;
+    static final int BURST_TOPICS = 8;
 
-/** The background work waits this long for the rest of that request, so that it does not take the CPU from it. */
-static final long PAUSE_MILLIS = 300;
+    /** The background work waits this long for the rest of that request, so that it does not take the CPU from it. */
+    static final long PAUSE_MILLIS = 300;
 
-/** Pauses end this long after the first one, so that a stream of large requests does not stop the work. */
-static final long PAUSES_MILLIS_MAX = 5_000;
+    /** Pauses end this long after the first one, so that a stream of large requests does not stop the work. */
+    static final long PAUSES_MILLIS_MAX = 5_000;
 
-/**
+    /**
      * All brokers use this order, so the members of a group open at about the same time. Coordinators come first, and
      * then the newest topics, whose creators may be waiting.
      */
@@ -48,22 +48,24 @@ static final long PAUSES_MILLIS_MAX = 5_000;
     private final Map<ReplicaId, Long> openingSinceMillis = new HashMap<>();
 
     private long burstStartMillis;
-private long burstEndMillis = Long.MIN_VALUE;
+    private long burstEndMillis = Long.MIN_VALUE;
 
-/** Records that one update of the metadata has created, altered or deleted this many topics. */
-synchronized void onTopicsChanged(int topics, long nowMillis) {
-if (topics > BURST_TOPICS) {
-burstStartMillis = nowMillis < burstEndMillis ? burstStartMillis : nowMillis;
-burstEndMillis = nowMillis + PAUSE_MILLIS;
-}
-}
+    /** Records that one update of the metadata has created, altered or deleted this many topics. */
+    synchronized void onTopicsChanged(int topics, long nowMillis) {
+        // A slow controller commits a large request in small updates, but still faster than their replicas open.
+        boolean isBehind = isPaused(nowMillis) || openingSinceMillis.size() > OPENING_MAX / 8;
+        if (topics > (isBehind ? 0 : BURST_TOPICS)) {
+            burstStartMillis = nowMillis < burstEndMillis ? burstStartMillis : nowMillis;
+            burstEndMillis = nowMillis + PAUSE_MILLIS;
+        }
+    }
 
-/** Returns whether to postpone opening and deleting replicas in the background. */
-synchronized boolean isPaused(long nowMillis) {
-return nowMillis < burstEndMillis && nowMillis - burstStartMillis < PAUSES_MILLIS_MAX;
-}
+    /** Returns whether to postpone opening and deleting replicas in the background. */
+    synchronized boolean isPaused(long nowMillis) {
+        return nowMillis < burstEndMillis && nowMillis - burstStartMillis < PAUSES_MILLIS_MAX;
+    }
 
-synchronized void add(ReplicaId replica) {
+    synchronized void add(ReplicaId replica) {
         queued.add(replica);
     }
 

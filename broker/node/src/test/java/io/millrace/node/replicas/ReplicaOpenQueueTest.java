@@ -65,18 +65,19 @@ class ReplicaOpenQueueTest {
     }
 
     @Test
-void largeRequestsPauseTheBackgroundWorkForALimitedTime() {
-queue.onTopicsChanged(ReplicaOpenQueue.BURST_TOPICS, 0);
-assertThat(queue.isPaused(0)).isFalse();
+    void largeRequestsPauseTheBackgroundWorkForALimitedTime() {
+        queue.onTopicsChanged(ReplicaOpenQueue.BURST_TOPICS, 0);
+        assertThat(queue.isPaused(0)).isFalse();
 
-for (long now = 0; now < 2 * ReplicaOpenQueue.PAUSES_MILLIS_MAX; now += 100) {
-queue.onTopicsChanged(100, now);
-assertThat(queue.isPaused(now)).isEqualTo(now < ReplicaOpenQueue.PAUSES_MILLIS_MAX);
-assertThat(queue.isPaused(now + ReplicaOpenQueue.PAUSE_MILLIS)).isFalse();
-}
-}
+        opened(0);
+        for (long now = 0; now < 2 * ReplicaOpenQueue.PAUSES_MILLIS_MAX; now += 100) {
+            queue.onTopicsChanged(1, now);
+            assertThat(queue.isPaused(now)).isEqualTo(now < ReplicaOpenQueue.PAUSES_MILLIS_MAX);
+            assertThat(queue.isPaused(now + ReplicaOpenQueue.PAUSE_MILLIS)).isFalse();
+        }
+    }
 
-private List<ReplicaId> opened(long nowMillis) {
+    private List<ReplicaId> opened(long nowMillis) {
         List<ReplicaId> opened = new ArrayList<>();
         queue.openNext(nowMillis, opened::add);
         return opened;

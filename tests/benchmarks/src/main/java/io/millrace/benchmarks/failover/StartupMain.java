@@ -241,6 +241,7 @@ public final class StartupMain implements Callable<Integer> {
     }
 
     /** A send blocks until the client has the topic's metadata. With many threads, they share those requests. */
+    @SuppressWarnings("FutureReturnValueIgnored") // Both futures of each write are awaited.
     private static void writeToEach(List<String> names, Map<String, Object> settings) throws Exception {
         ExecutorService senders = Executors.newFixedThreadPool(SENDERS);
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {

@@ -34,6 +34,7 @@ import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
@@ -52,7 +53,7 @@ public final class ControllerClient {
 
     private static final Duration APPLIED_CHECK_INTERVAL = Duration.ofMillis(5);
     /** The limit on checks of the local metadata. One or two are normally enough, but the metadata may be stalled. */
-    private static final int APPLIED_CHECKS_MAX = 400;
+    private static final int APPLIED_CHECKS_MAX = 2_000;
 
     /** The limit on this broker's requests, well below the 4,000 that the controller queues for all brokers. */
     static final int REQUESTS_MAX = 1_024;
@@ -417,11 +418,10 @@ public final class ControllerClient {
                 || System.nanoTime() - deadlineNanos >= 0) {
             applied.complete(done);
         } else {
-            system.scheduler()
-                    .scheduleOnce(
-                            APPLIED_CHECK_INTERVAL,
-                            () -> checkApplied(done, checksLeft - 1, deadlineNanos, applied),
-                            system.executionContext());
+            // Akka's scheduler has a resolution of 20 ms, which a large request would pay for each of its rounds.
+            CompletableFuture.delayedExecutor(
+                            APPLIED_CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS, system.executionContext())
+                    .execute(() -> checkApplied(done, checksLeft - 1, deadlineNanos, applied));
         }
     }
 

@@ -78,7 +78,7 @@ public final class RestartPlanner {
             ObjIntConsumer<Collection<Integer>> action) {
         int size = Math.min(current.size(), target.size());
         action.accept(
-                current.equals(target) && superseded.isEmpty()
+                current.size() == target.size() && current.containsAll(target) && superseded.isEmpty()
                         ? current
                         : Stream.of(current, target, superseded)
                                 .flatMap(Collection::stream)
