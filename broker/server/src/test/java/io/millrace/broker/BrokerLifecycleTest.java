@@ -8,6 +8,7 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
+import akka.dispatch.ThreadPoolConfig;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -57,9 +58,11 @@ class BrokerLifecycleTest {
     void metadataChangesCommitWhileAllLogThreadsAreBusy() throws Exception {
         try (TestBroker broker = TestBroker.start(directory, Map.of())) {
             ActorSystem<?> system = broker.broker().system();
-            int threads = system.settings()
-                    .config()
-                    .getInt(RaftContext.LOG_DISPATCHER + ".fork-join-executor.parallelism-max");
+            var pool = system.settings().config().getConfig(RaftContext.LOG_DISPATCHER + ".fork-join-executor");
+            int threads = ThreadPoolConfig.scaledPoolSize(
+                    pool.getInt("parallelism-min"),
+                    pool.getDouble("parallelism-factor"),
+                    pool.getInt("parallelism-max"));
             Semaphore busy = new Semaphore(0);
             Semaphore done = new Semaphore(0);
             try {
@@ -70,7 +73,7 @@ class BrokerLifecycleTest {
                                 busy.release();
                                 done.acquireUninterruptibly();
                             });
-                    busy.acquire();
+                    Await.until("another log thread is busy", busy::tryAcquire);
                 }
                 var admin = AdminServiceGrpc.newBlockingStub(broker.channel()).withDeadlineAfter(60, TimeUnit.SECONDS);
                 var change = AlterBrokerConfigRequest.newBuilder().putSettings("reassignment.max-per-broker", "2");

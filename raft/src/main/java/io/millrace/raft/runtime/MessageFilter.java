@@ -7,6 +7,7 @@ import io.millrace.raft.message.Message;
 import io.millrace.raft.message.MessageValidator;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
+import io.millrace.raft.snapshot.Snapshot;
 import io.millrace.raft.transport.InboundFrame;
 import java.util.Optional;
 
@@ -90,6 +91,13 @@ final class MessageFilter {
                 message, MessageValidator.termMax(context.wallClockMillis().getAsLong()));
         if (message instanceof Message.AppendRequest append) {
             validateOffsets(append);
+        } else if (message instanceof Message.InstallSnapshot install
+                && install.snapshot().sizeBytes() > Snapshot.BYTES_MAX) {
+            // The core ignores such a snapshot, but still needs the message as a sign of its leader.
+            report(
+                    message,
+                    "cannot receive a snapshot of " + install.snapshot().sizeBytes() + " bytes; the limit is "
+                            + Snapshot.BYTES_MAX + ". Give this broker as much heap as the others");
         }
     }
 

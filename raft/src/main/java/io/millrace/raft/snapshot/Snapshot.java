@@ -23,7 +23,7 @@ public record Snapshot(LogPosition position, long nextOffset, Configuration conf
      * The maximum size of a received snapshot, including its header. It is twice what this member would build, so that
      * the leader may have a larger heap.
      */
-    static final int BYTES_MAX = partOfHeap(4) + (1 << 20);
+    public static final int BYTES_MAX = partOfHeap(4) + (1 << 20);
 
     public Snapshot {
         if (position.index() < 1 || configuration.index() > position.index()) {

@@ -2,9 +2,8 @@ package io.millrace.node.replicas;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.routing.ReplicaId;
-import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.storage.Disk;
-import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.routing.GroupKey;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,6 +55,8 @@ final class OrphanedReplicaCleaner {
         try (Stream<Path> directories = Files.list(root)) {
             all = directories.filter(Files::isDirectory).toList();
         }
+        Disk disk = Disk.in(root, () -> DiskSpace.NORMAL);
+        IOException failure = null;
         int deleted = 0;
         for (Path directory : all) {
             ClusterMetadata now = metadata.get();
@@ -64,10 +65,17 @@ final class OrphanedReplicaCleaner {
                     .filter(id -> selected.test(id.groupKey()) && isOrphaned(id, now));
             if (orphan.isPresent()) {
                 stopReplica.accept(orphan.get());
-                // a crash in here leaves nothing that looks like a valid log
-                SegmentedLog.delete(FileStorage.in(directory));
-                deleted++;
+                try {
+                    disk.delete(
+                            orphan.get()); // It needs no free space, and a crash leaves nothing that looks like a log.
+                    deleted++;
+                } catch (IOException e) {
+                    failure = e; // The other directories would otherwise stay until the next start.
+                }
             }
+        }
+        if (failure != null) {
+            throw failure;
         }
         return deleted;
     }

@@ -353,13 +353,15 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             cleanupNeeded = false;
             removedUnopened.clear();
         }
+        toReconfigure.removeIf(
+                replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE)); // These are running.
         if (cleanupRunning) {
             return;
         }
         if (!isPaused) {
             toOpen.openNext(nowMillis(), replica -> replicas.send(replica, ReplicaMessage.Open.INSTANCE));
         }
-        toReconfigure.removeIf(replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE));
+
         unsentReassignments
                 .entrySet()
                 .removeIf(command -> !canWait(command.getKey()) && replicas.send(command.getKey(), command.getValue()));

@@ -149,12 +149,17 @@ public final class MetadataApi {
         int opened = 0;
         for (TopicInfo topic : wanted) {
             for (PartitionInfo partition : topic.partitions()) {
-                if (partition.leader().isEmpty() && opened++ < OPENED_PARTITIONS_MAX) {
+                if (partition.leader().isEmpty() && hasLiveMajority(partition) && opened++ < OPENED_PARTITIONS_MAX) {
                     leaders.leaders()
                             .onLeaderNeeded(new PartitionTarget(topic.name(), topic.id(), partition.partition()));
                 }
             }
         }
+    }
+
+    private boolean hasLiveMajority(PartitionInfo partition) {
+        return 2 * partition.replicas().stream().filter(alive::test).count()
+                > partition.replicas().size();
     }
 
     /** Returns the name of a topic, without authorization. A listener uses it to address another operation. */
