@@ -107,7 +107,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     /** Assigned replicas that have not been sent {@code Open} yet. */
     private final ReplicaOpenQueue toOpen;
 
-    /** Deleted topics whose replicas have not been told yet. No client can address them any more. */
+    /** Deleted topics whose replicas have not been notified yet. No client can address them any more. */
     private final List<TopicMetadata> deletedTopics = new ArrayList<>();
 
     /** Replicas that were removed before they had started, so that no actor deletes their files. */
