@@ -29,6 +29,7 @@ import java.util.function.ObjDoubleConsumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -54,6 +55,10 @@ public final class StartupMain implements Callable<Integer> {
     private static final String KAFKA = "kafka";
     private static final int TIMEOUT_MILLIS = 900_000;
     private static final int SENDERS = 100;
+
+    /** Kafka refuses a request that needs more than 10,000 metadata records. */
+    private static final int PARTITIONS_PER_REQUEST = 5_000;
+
     private static final double QUIET_CPU_PERCENT = 30;
 
     private enum Mode {
@@ -171,6 +176,7 @@ public final class StartupMain implements Callable<Integer> {
         cluster.startMissing();
         if (isNew) {
             createTopic(settings);
+            addPartitions(settings);
         }
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
             var unused = producer.partitionsFor(TOPIC); // Unlike a send, this throws if no broker responds.
@@ -307,7 +313,8 @@ public final class StartupMain implements Callable<Integer> {
         try (Admin admin = Admin.create(settings)) {
             while (true) {
                 try {
-                    admin.createTopics(List.of(new NewTopic(TOPIC, partitions, (short) brokers())))
+                    admin.createTopics(List.of(new NewTopic(
+                                    TOPIC, Math.min(partitions, PARTITIONS_PER_REQUEST), (short) brokers())))
                             .all()
                             .get();
                     return;
@@ -321,6 +328,15 @@ public final class StartupMain implements Callable<Integer> {
                     }
                     Thread.sleep(20); // Not all brokers have registered yet.
                 }
+            }
+        }
+    }
+
+    private void addPartitions(Map<String, Object> settings) throws Exception {
+        for (int count = PARTITIONS_PER_REQUEST; count < partitions; count += PARTITIONS_PER_REQUEST) {
+            try (Admin admin = Admin.create(settings)) {
+                var total = NewPartitions.increaseTo(Math.min(partitions, count + PARTITIONS_PER_REQUEST));
+                admin.createPartitions(Map.of(TOPIC, total)).all().get();
             }
         }
     }
