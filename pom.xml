@@ -321,6 +321,12 @@
         <artifactId>re2j</artifactId>
         <version>1.8</version>
       </dependency>
+      <!-- Maps with primitive keys. Akka's remoting uses the same version. -->
+      <dependency>
+        <groupId>org.agrona</groupId>
+        <artifactId>agrona</artifactId>
+        <version>1.17.1</version>
+      </dependency>
       <!-- The language of filters. This build uses protobuf 3; current ones need 4. Guava comes from grpc-java. -->
       <dependency>
         <groupId>dev.cel</groupId>

@@ -34,6 +34,9 @@ public record FeatureRange(int min, int max) {
     /** The level at which the number of coordinators of each kind may differ from 8 (decision 047). */
     public static final int COORDINATOR_COUNT = 3;
 
+    /** The level that adds lanes, priorities and fairness keys to share groups (decision 077). */
+    public static final int LANES = 3;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 3);
 

@@ -14,7 +14,6 @@ import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.coordinator.share.state.ShareMessages;
-import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.coordinator.share.state.ShareStateMachine;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
@@ -37,7 +36,7 @@ import java.util.function.ToIntFunction;
 public final class ShareCoordinator
         implements CoordinatorType<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> {
     private static final RecordCodec<KeyedRecord<StoredShareRecord>> RECORDS =
-            RecordCodec.of(StoredShareRecord.newBuilder().setDamaged(true).build(), ShareCoordinator::validate);
+            RecordCodec.of(StoredShareRecord.newBuilder().setDamaged(true).build(), ShareStateMachine::validate);
 
     private final ShareLimits limits;
     private final int brokerId;
@@ -147,12 +146,5 @@ public final class ShareCoordinator
         return effect instanceof ShareEffect.WriteDeadLetters write
                 ? Optional.of(DeadLetterWriter.failed(write, cause))
                 : Optional.empty();
-    }
-
-    /** Invalid settings fail here, where they damage only their group. In the replay, they would stop all groups. */
-    private static void validate(StoredShareRecord record) {
-        if (record.hasGroup()) {
-            ShareSettings.of(record.getGroup().getOverridesMap());
-        }
     }
 }

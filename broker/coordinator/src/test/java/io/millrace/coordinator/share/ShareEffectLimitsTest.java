@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.share.state.Classification;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareResult;
 import io.millrace.coordinator.transfer.BackgroundAccess;
@@ -57,7 +58,8 @@ class ShareEffectLimitsTest {
         var partition = new PartitionKey(addTopic("t", 1).id(), 0);
         var access = new BackgroundAccess(Authorizer.ALLOW_ALL, this::metadata, time.quotas());
         var scanner = new ShareScanner(resolver, null, null, access, count -> {});
-        var scan = new ShareEffect.Scan("g", 1, partition, 0, 0, "true", 1, 0, EVE, false, true, 0);
+        var scan = new ShareEffect.Scan(
+                "g", 1, partition, 0, 0, "true", 1, 0, EVE, false, true, 0, Classification.NONE, List.of());
 
         var result = betweenThrottledRequests(time.quotas().fetch(), () -> scanner.scan(scan));
 

@@ -25,6 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
@@ -55,18 +56,21 @@ final class LeaseManager {
     /** A failed probe is delayed by this many pauses, so that other messages become the next probes. */
     private static final int PROBE_DELAY_PAUSES = 3;
 
-    /** The most messages in a delivery with a next-to-last attempt, so that few are left to be delivered alone. */
-    private static final int RETRY_BATCH_MAX = 20;
+    /** The time that a consumer has between a settlement and its next request. */
+    private static final long NEXT_REQUEST_MILLIS = 1_000;
 
     private static final long AVOID_MILLIS = 30_000;
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
 
     /** The topics and partitions of a request as sets, because each event looks them up for the waiting requests. */
-    private record Selection(Set<Long> topicIds, Set<PartitionKey> partitions) {
+    private record Selection(Set<Long> topicIds, Set<PartitionKey> partitions, int messagesMax) {
         static Selection of(Acquire request) {
             Set<PartitionKey> partitions = new HashSet<>();
             request.getPartitionsList().forEach(partition -> partitions.add(CommonMessages.decode(partition)));
-            return new Selection(new HashSet<>(request.getTopicIdsList()), partitions);
+            return new Selection(
+                    new HashSet<>(request.getTopicIdsList()),
+                    partitions,
+                    Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX));
         }
 
         boolean includes(PartitionKey partition) {
@@ -88,13 +92,18 @@ final class LeaseManager {
     private final ShareContext context;
     private final CircuitBreaker breaker;
     private final LastAttempts lastAttempts;
+    private final LanePlanner lanes;
 
     /** Longest wait first, so that idle consumers take turns. A missing entry only delays a request. */
     private final Map<WaitKey, Waiter> waiters = new LinkedHashMap<>();
     /** Without this, the old messages of an unavailable partition would take up all requests. */
     private final Map<PartitionKey, Long> avoidedUntilMillis = new HashMap<>();
 
-    LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker) {
+    /** The partitions whose consumers have just settled messages, and are about to ask for more. */
+    private final Map<PartitionKey, Long> activeUntilMillis = new HashMap<>();
+
+    LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker, LanePlanner lanes) {
+        this.lanes = lanes;
         this.state = state;
         this.context = context;
         this.breaker = breaker;
@@ -107,6 +116,7 @@ final class LeaseManager {
         WaitKey key = new WaitKey(memberId, selection.partitions());
         Waiter previous = waiters.remove(key);
         avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
+        activeUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
         lastAttempts.onRequest(memberId, partition -> takesLastAttempt(selection, partition));
         List<TrackedMessage> chosen = choose(request, memberId, selection);
         int leaseMillis = state.settings.leaseMillis();
@@ -163,64 +173,98 @@ final class LeaseManager {
                 && message.stored.getDeadLetterTopicId() == 0;
     }
 
-    /** Takes from as few partitions as possible, oldest first. A probe is a partition's newest message instead. */
     private List<TrackedMessage> choose(Acquire request, String memberId, Selection selection) {
-        int countMax = Math.min(allowance(), MESSAGES_PER_EVENT_MAX);
-        Comparator<MessageMap> order = breaker.isOpen()
-                ? Comparator.comparingLong(set -> -set.last().sequence())
-                : Comparator.comparingLong(set -> set.first().sequence());
-        List<TrackedMessage> chosen = new ArrayList<>();
-        List<TrackedMessage> twins = new ArrayList<>();
-        long bytes = 0;
-        for (MessageMap partition : deliverableTo(memberId, selection)
-                .sorted(Comparator.comparing(this::isAvoided).thenComparing(order))
-                .toList()) {
-            if (chosen.size() >= Math.min(countMax, request.getMessagesMax())
-                    || (isAvoided(partition) && !chosen.isEmpty())) {
-                break;
-            }
-            MessageMap offsets = new MessageMap();
-            int free = freeLeases(partition.first().partition());
-            for (TrackedMessage message : breaker.isOpen() ? List.of(partition.last()) : partition) {
-                bytes += message.stored.getSizeBytes();
-                countMax = Math.min(countMax, batchMax(message.delivery.getCount()));
-                long offset = message.stored.getOffset();
-                boolean completesBatch = request.getWholeBatches()
-                        && message.stored.getContinuesBatch()
-                        && offsets.get(offset - 1) != null;
-                // A due message has outlived its time to live. It remains if expire() has reached its limit.
-                if (chosen.size() + twins.size()
-                                >= (completesBatch ? countMax : Math.min(countMax, request.getMessagesMax()))
-                        || offsets.size() >= free
-                        || (bytes > request.getBytesMax() && !chosen.isEmpty())
-                        || message.dueMillis <= context.nowMillis) {
-                    break;
+        LeaseBatch batch =
+                new LeaseBatch(state, request, Math.min(allowance(), MESSAGES_PER_EVENT_MAX), context.nowMillis);
+        MessageIndex index = state.index();
+        FlowIndex flows = index.flows;
+        Predicate<PartitionKey> takesLast = partition -> takesLastAttempt(selection, partition);
+        Predicate<PartitionKey> takes = partition -> selection.includes(partition) && batch.freeLeases(partition) > 0;
+        switch (lastAttempts.offer(memberId, takesLast)) {
+            case NOTHING -> {}
+            case LAST_ATTEMPT -> {
+                if (flows == null) {
+                    fillInOrder(batch, select(index.lastAttempts, takesLast));
+                } else {
+                    index.lastAttempts.keySet().stream()
+                            .filter(takesLast)
+                            .flatMap(partition -> flows.lastAttempt(partition).stream())
+                            .min(Comparator.naturalOrder())
+                            .ifPresent(batch::add);
                 }
-                // A redriven message can share its offset with another one, and a settlement names only the offset.
-                boolean isUnique =
-                        offsets.get(offset) == null && state.index().leasedAt(message.partition(), offset) == null;
-                offsets.put(offset, message);
-                (isUnique ? chosen : twins).add(message);
+            }
+            case OTHER_MESSAGES -> {
+                if (flows == null) {
+                    fillInOrder(batch, select(index.deliverable, takes));
+                } else {
+                    scheduler(flows, selection, takes.and(partition -> !avoidedUntilMillis.containsKey(partition)))
+                            .fill(batch);
+                    if (batch.size() == 0 && !avoidedUntilMillis.isEmpty()) {
+                        scheduler(flows, selection, takes).fill(batch);
+                    }
+                    // The reply has one run for adjacent messages of a partition.
+                    batch.chosen.sort(
+                            Comparator.comparing(TrackedMessage::partition).thenComparing(Comparator.naturalOrder()));
+                }
             }
         }
         // A twin that stayed deliverable would wake the waiting consumers in a busy loop.
-        state.transition(twins, message -> delayed(message, WAIT_MILLIS_MAX));
-        return chosen;
+        state.transition(batch.twins, message -> delayed(message, WAIT_MILLIS_MAX));
+        return batch.chosen;
     }
 
-    private int batchMax(int deliveries) {
-        if (state.settings.isIsolated(deliveries + 1)) {
-            return 1;
+    /** Takes from as few partitions as possible, oldest first. */
+    private void fillInOrder(LeaseBatch batch, Stream<MessageMap> partitions) {
+        Comparator<MessageMap> order = batch.isProbe
+                ? Comparator.comparingLong(set -> -set.last().sequence())
+                : Comparator.comparingLong(set -> set.first().sequence());
+        for (MessageMap partition : partitions
+                .sorted(Comparator.comparing(this::isAvoided).thenComparing(order))
+                .toList()) {
+            if (batch.isFull() || (isAvoided(partition) && !batch.chosen.isEmpty())) {
+                break;
+            }
+            int free = batch.freeLeases(partition.first().partition());
+            for (TrackedMessage message : batch.isProbe ? List.of(partition.last()) : partition) {
+                if (--free < 0 || !batch.add(message)) {
+                    break;
+                }
+            }
         }
-        return deliveries > 0 && state.settings.isIsolated(deliveries + 2) ? RETRY_BATCH_MAX : Integer.MAX_VALUE;
     }
 
-    private Stream<MessageMap> deliverableTo(String memberId, Selection selection) {
-        Predicate<PartitionKey> takesLast = partition -> takesLastAttempt(selection, partition);
-        return switch (lastAttempts.offer(memberId, takesLast)) {
-            case NOTHING -> Stream.empty();
-            case LAST_ATTEMPT -> select(state.index().lastAttempts, takesLast);
-            case OTHER_MESSAGES -> select(state.index().deliverable, partition -> takes(selection, partition));
+    private FairScheduler scheduler(FlowIndex flows, Selection selection, Predicate<PartitionKey> reachable) {
+        return new FairScheduler(
+                flows,
+                selection.messagesMax(),
+                reachable,
+                partition -> isServedElsewhere(selection, partition),
+                state.settings.strictPriority()
+                        ? OptionalInt.of(lanes.awaitedLevel(selection.topicIds()))
+                        : OptionalInt.empty());
+    }
+
+    /** A partition counts only while it is being consumed, so that an unreachable broker does not stop the others. */
+    private boolean isServedElsewhere(Selection selection, PartitionKey partition) {
+        return selection.topicIds().contains(partition.topicId())
+                && !selection.includes(partition)
+                && state.freeLeases(partition) > 0
+                && !avoidedUntilMillis.containsKey(partition)
+                && (state.index().leaseCount(partition) > 0 || activeUntilMillis.containsKey(partition));
+    }
+
+    /** @param known the results for other members during this event */
+    private boolean hasMessagesFor(String memberId, Selection selection, Map<Selection, Boolean> known) {
+        FlowIndex flows = state.index().flows;
+        Predicate<PartitionKey> takes = partition -> takes(selection, partition);
+        return switch (lastAttempts.offer(memberId, partition -> takesLastAttempt(selection, partition))) {
+            case NOTHING -> false;
+            case LAST_ATTEMPT -> true;
+            case OTHER_MESSAGES ->
+                state.index().deliverable.keySet().stream().anyMatch(takes)
+                        && (flows == null
+                                || known.computeIfAbsent(selection, it -> scheduler(flows, it, takes)
+                                        .hasMessages()));
         };
     }
 
@@ -231,16 +275,17 @@ final class LeaseManager {
     }
 
     private boolean takes(Selection selection, PartitionKey partition) {
-        return selection.includes(partition) && freeLeases(partition) > 0;
+        return selection.includes(partition) && state.freeLeases(partition) > 0;
     }
 
     /** Last attempts come first, so one that cannot be read would keep its member from all other messages. */
     private boolean takesLastAttempt(Selection selection, PartitionKey partition) {
-        return takes(selection, partition) && !avoidedUntilMillis.containsKey(partition);
-    }
-
-    private int freeLeases(PartitionKey partition) {
-        return state.settings.partitionLeasesMax() - state.index().leaseCount(partition);
+        FlowIndex flows = state.index().flows;
+        return takes(selection, partition)
+                && !avoidedUntilMillis.containsKey(partition)
+                && (flows == null
+                        || state.settings.keyLeasesMax() == 0
+                        || flows.lastAttempt(partition).isPresent());
     }
 
     private boolean isAvoided(MessageMap partition) {
@@ -260,15 +305,15 @@ final class LeaseManager {
             return;
         }
         int remaining = Math.min(allowance(), state.index().deliverableCount());
+        Map<Selection, Boolean> known = new HashMap<>();
         for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
             Map.Entry<WaitKey, Waiter> entry = entries.next();
             if (entry.getValue().untilMillis() <= context.nowMillis) {
                 entries.remove();
             } else if (remaining <= 0) {
                 return;
-            } else if (deliverableTo(entry.getKey().memberId(), entry.getValue().selection())
-                    .findAny()
-                    .isPresent()) {
+            } else if (hasMessagesFor(
+                    entry.getKey().memberId(), entry.getValue().selection(), known)) {
                 ShareReply empty = acquired(List.of());
                 for (Long waitId : entry.getValue().waitIds()) {
                     context.completions.add(new StateChange.Completion<>(waitId, empty));
@@ -333,7 +378,7 @@ final class LeaseManager {
         // Kafka ignores offsets below the start offset. Finding that takes linear time, so only a miss does it.
         if (!lastNotHeld.isEmpty()) {
             Map<PartitionKey, Long> starts = new HashMap<>();
-            state.cursors.forEach((key, cursor) -> starts.put(key, cursor.getPosition()));
+            state.cursors.forEach((key, cursor) -> starts.put(key, state.lanes.startOffset(key, cursor.getPosition())));
             state.messages.forEach(it -> starts.merge(it.partition(), it.stored.getOffset(), Math::min));
             lastNotHeld.entrySet().removeIf(last -> last.getValue() < starts.getOrDefault(last.getKey(), 0L));
         }
@@ -377,6 +422,7 @@ final class LeaseManager {
     }
 
     private void apply(String memberId, LeaseAction action, Collection<TrackedMessage> held, boolean kafka) {
+        activeUntilMillis.put(partitionOf(action), context.nowMillis + NEXT_REQUEST_MILLIS);
         String reason = action.getReason();
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
         switch (action.getAction()) {

@@ -33,6 +33,10 @@ final class MessageIndex {
     final MessageTimers timers = new MessageTimers();
 
     boolean deadLettersFailing;
+    int redrivenCount;
+
+    /** Null unless the group has priorities or fairness keys. */
+    final @Nullable FlowIndex flows;
 
     /** By offset. There is at most one lease per offset, because a settlement names a message by its offset. */
     private final Map<PartitionKey, MessageMap> leases = new TreeMap<>();
@@ -50,6 +54,7 @@ final class MessageIndex {
 
     MessageIndex(ShareSettings settings) {
         this.settings = settings;
+        this.flows = settings.classification().isEmpty() ? null : new FlowIndex(settings);
     }
 
     Stream<TrackedMessage> leased() {
@@ -64,6 +69,17 @@ final class MessageIndex {
         return Stream.concat(deliverable.values().stream(), lastAttempts.values().stream())
                 .mapToInt(MessageMap::size)
                 .sum();
+    }
+
+    int deliverableCount(PartitionKey partition) {
+        MessageMap messages = deliverable.get(partition);
+        return messages == null ? 0 : messages.size();
+    }
+
+    /** Returns 0 without key order. */
+    int countWithKey(long keyHash) {
+        ArrayDeque<TrackedMessage> sameKey = byKey.get(keyHash);
+        return sameKey == null ? 0 : sameKey.size();
     }
 
     boolean holdsLeases(String memberId) {
@@ -100,6 +116,11 @@ final class MessageIndex {
     /** Adds a message with a higher sequence than all others. */
     void add(TrackedMessage message, long nowMillis) {
         message.dueMillis = Long.MAX_VALUE; // it may have been scheduled in an earlier index
+        message.stock = null;
+        redrivenCount += message.stored.getDeadLetterTopicId() == 0 ? 0 : 1;
+        if (flows != null) {
+            flows.add(message);
+        }
         if (settings.keyOrdered() && message.stored.getKeyHash() != 0) {
             byKey.computeIfAbsent(message.stored.getKeyHash(), key -> new ArrayDeque<>(1))
                     .addLast(message);
@@ -111,8 +132,18 @@ final class MessageIndex {
         unlink(message);
         message.delivery = delivery;
         link(message, nowMillis);
+        if (message.status() == Status.FINISHED) {
+            forget(message, nowMillis);
+        }
+    }
+
+    private void forget(TrackedMessage message, long nowMillis) {
+        redrivenCount -= message.stored.getDeadLetterTopicId() == 0 ? 0 : 1;
+        if (flows != null) {
+            flows.remove(message);
+        }
         ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
-        if (sameKey != null && message.status() == Status.FINISHED) {
+        if (sameKey != null) {
             sameKey.remove(message);
             if (sameKey.isEmpty()) {
                 byKey.remove(message.stored.getKeyHash());
@@ -130,7 +161,7 @@ final class MessageIndex {
             case AVAILABLE -> {
                 ArrayDeque<TrackedMessage> sameKey = withKeyOf(message);
                 if (sameKey == null || sameKey.getFirst().equals(message)) {
-                    insert(availableLike(message), message.sequence(), message);
+                    setDeliverable(message, true);
                 }
                 timers.schedule(message, expiryMillis);
             }
@@ -157,7 +188,7 @@ final class MessageIndex {
     private void unlink(TrackedMessage message) {
         timers.schedule(message, Long.MAX_VALUE);
         switch (message.status()) {
-            case AVAILABLE -> delete(availableLike(message), message.sequence(), message);
+            case AVAILABLE -> setDeliverable(message, false);
             case LEASED -> {
                 delete(leases, message.stored.getOffset(), message);
                 countLease(message, -1);
@@ -168,12 +199,25 @@ final class MessageIndex {
         }
     }
 
-    private Map<PartitionKey, MessageMap> availableLike(TrackedMessage message) {
-        return settings.isIsolated(message.delivery.getCount() + 1) ? lastAttempts : deliverable;
+    private void setDeliverable(TrackedMessage message, boolean isDeliverable) {
+        boolean isLast = settings.isIsolated(message.delivery.getCount() + 1);
+        if (isDeliverable) {
+            insert(isLast ? lastAttempts : deliverable, message.sequence(), message);
+        } else {
+            delete(isLast ? lastAttempts : deliverable, message.sequence(), message);
+        }
+        if (flows != null && isLast) {
+            flows.setLastAttempt(message, isDeliverable);
+        } else if (flows != null) {
+            flows.setDeliverable(message, isDeliverable);
+        }
     }
 
     private void countLease(TrackedMessage message, int change) {
         leaseCount += change;
+        if (flows != null) {
+            flows.countLease(message, change);
+        }
         String memberId = message.delivery.getMemberId();
         leasesByMember.merge(memberId, change, (old, added) -> old + added == 0 ? null : old + added);
         if (settings.isIsolated(message.delivery.getCount())) {

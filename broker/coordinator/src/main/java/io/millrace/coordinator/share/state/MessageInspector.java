@@ -46,6 +46,13 @@ final class MessageInspector {
                 .setDiscards(!state.settings.deadLetters())
                 .setDeadLettered(cursor.getDeadLettered())
                 .setRedrive(redrive);
+        if (state.lanes.chunksOf(partition).anyMatch(chunk -> chunk.offsets.contains(offset))) {
+            trace.getMessageBuilder()
+                    .setGroup(state.name)
+                    .setPartition(partition.partition())
+                    .setOffset(offset)
+                    .setState(State.AVAILABLE);
+        }
         state.messages.stream()
                 .filter(message -> message.stored.getOffset() == offset
                         && message.partition().equals(partition))

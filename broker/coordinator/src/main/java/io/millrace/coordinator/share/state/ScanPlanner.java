@@ -8,7 +8,6 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareMessage;
-import io.millrace.coordinator.format.StoredShareMessages;
 import io.millrace.coordinator.format.StoredShareReset;
 import io.millrace.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.node.error.ApiError;
@@ -28,7 +27,8 @@ import java.util.stream.Stream;
 
 /**
  * The cursors of one group. It scans a partition while consumers ask for its topic and it has few deliverable messages,
- * which takes it past the messages of blocked keys. Each cursor has at most one current scan.
+ * which takes it past the messages of blocked keys. With priorities or fairness keys, it scans to the end of the log.
+ * Each cursor has at most one current scan.
  *
  * <p>A topic's redrive cursor scans its dead-letter topic. The dead letters below its resolved offset were redriven or
  * purged. Those from its position to its end offset still wait for their redrive.
@@ -38,7 +38,7 @@ final class ScanPlanner {
     /** The partition number in the key of a redrive cursor. It is stored, and appears in backups. */
     static final int REDRIVE_PARTITION = -1;
 
-    private static final int RECORDS_MAX = 2_000;
+    static final int RECORDS_MAX = 2_000;
     private static final long DEMAND_MILLIS = 30_000;
     /**
      * Beyond this number of scans, only those of idle partitions are long polls. The others may read a backlog, so the
@@ -54,6 +54,7 @@ final class ScanPlanner {
 
     private final ShareGroupState state;
     private final ShareContext context;
+    private final LanePlanner lanes;
 
     /** The scans by effect id. They are not stored, because a new coordinator scans again from the cursors. */
     private final Map<Long, ShareEffect.Scan> inFlight = new HashMap<>();
@@ -70,7 +71,8 @@ final class ScanPlanner {
     /** The cursors whose last scan found the end of the partition. */
     private final Set<PartitionKey> idle = new HashSet<>();
 
-    ScanPlanner(ShareGroupState state, ShareContext context) {
+    ScanPlanner(ShareGroupState state, ShareContext context, LanePlanner lanes) {
+        this.lanes = lanes;
         this.state = state;
         this.context = context;
     }
@@ -175,6 +177,10 @@ final class ScanPlanner {
 
     void onDemand(long topicId) {
         decideStart(topicId);
+        keepScanning(topicId);
+    }
+
+    void keepScanning(long topicId) {
         if (!cursorsOf(topicId).isEmpty()) {
             demandUntilMillis.put(topicId, context.nowMillis + DEMAND_MILLIS);
         }
@@ -242,7 +248,7 @@ final class ScanPlanner {
         } else if (remembered >= ShareLimits.SINGLE_REDRIVES_MAX) {
             return rejected(new RequestError.PolicyViolation("the group has redriven " + remembered
                     + " dead letters individually, which is the limit; redrive or purge all remaining ones"));
-        } else if (capacity() < 1) {
+        } else if (new ShareWindow(state, context).capacity() < 1) {
             return rejected(new RequestError.PolicyViolation("the group has " + state.messages.size()
                     + " unfinished messages, which is its limit; let it consume some, and retry"));
         }
@@ -260,14 +266,6 @@ final class ScanPlanner {
         return cursor.clearRedrivenOffsets().addAllRedrivenOffsets(ahead);
     }
 
-    /** Returns how many more messages the group may track. */
-    private int capacity() {
-        ShareLimits limits = context.limits;
-        int own = state.messages.size();
-        return Math.max(limits.groupTrackedMin() - own, Math.min(limits.groupTrackedMax() - own, (int)
-                context.tracked.available(state.owner())));
-    }
-
     int inFlightCount() {
         return inFlight.size();
     }
@@ -275,21 +273,35 @@ final class ScanPlanner {
     /** Starts the scans that are needed. The lookup of a start offset tracks nothing, so a full group does it too. */
     void startScans() {
         long inFlightMax = inFlight.size() + context.scans.available(state.owner());
-        int stock = Math.max(1, context.limits.readAhead() / Math.max(1, state.cursors.size()));
+        ShareWindow window = new ShareWindow(state, context);
+        int stock = window.partitionStock();
         // A nearly full group would read a whole batch for each message that it finishes.
-        boolean hasCapacity = capacity() * 2 >= context.limits.groupTrackedMin()
+        boolean hasCapacity = window.capacity() * 2 >= context.limits.groupTrackedMin()
                 && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
+        for (PartitionKey key : state.lanes.partitions()) {
+            // A restore adds the lanes before their cursor.
+            StoredCursor cursor = state.cursors.get(key);
+            if (hasCapacity
+                    && cursor != null
+                    && cursor.getPosition() >= 0
+                    && isWanted(key)
+                    && inFlight.size() < inFlightMax
+                    && context.scansInFlight < SCANS_MAX) {
+                lanes.plan(key, window, !hasDemand(key)).ifPresent(this::start);
+            }
+        }
         state.cursors.forEach((key, cursor) -> {
             if (!scanning.containsKey(key)
                     && cursor.getPosition() != ShareEffect.UNDECIDED
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX
-                    && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, stock)))) {
+                    && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, window)))) {
                 boolean isRedrive = key.partition() == REDRIVE_PARTITION;
-                int wanted =
-                        isRedrive || !state.settings.filter().isEmpty() ? 2 * stock : Math.min(2 * stock, capacity());
+                int wanted = isRedrive || !state.settings.filter().isEmpty()
+                        ? 2 * stock
+                        : Math.min(2 * stock, window.capacity());
                 boolean wasIdle = idle.remove(key);
-                boolean isLongPoll = ++context.scansInFlight <= UNLIMITED_SCANS_MAX || wasIdle;
+                boolean isLongPoll = context.scansInFlight < UNLIMITED_SCANS_MAX || wasIdle;
                 ShareEffect.Scan scan = new ShareEffect.Scan(
                         state.name,
                         ++context.lastEffectId,
@@ -302,12 +314,19 @@ final class ScanPlanner {
                         state.consumer(),
                         !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key),
                         isRedrive || state.settings.readCommitted(),
-                        Math.max(0, context.nowMillis - state.settings.startAgeMillis()));
-                inFlight.put(scan.id(), scan);
+                        Math.max(0, context.nowMillis - state.settings.startAgeMillis()),
+                        state.settings.classification(),
+                        List.of());
                 scanning.put(key, scan.id());
-                context.effects.add(scan);
+                start(scan);
             }
         });
+    }
+
+    private void start(ShareEffect.Scan scan) {
+        context.scansInFlight++;
+        inFlight.put(scan.id(), scan);
+        context.effects.add(scan);
     }
 
     private static PartitionKey sourceOf(StoredCursor cursor) {
@@ -316,15 +335,24 @@ final class ScanPlanner {
                 : ShareGroupState.keyOf(cursor);
     }
 
-    private boolean needsMessages(PartitionKey key, StoredCursor cursor, int stock) {
-
+    private boolean needsMessages(PartitionKey key, StoredCursor cursor, ShareWindow window) {
+        MessageIndex index = state.index();
         if (key.partition() == REDRIVE_PARTITION) {
+            // The stocks of many flows must not keep a redrive waiting.
             return cursor.getPosition() < cursor.getEndOffset()
-                    && state.index().deliverableCount() < 3 * context.limits.readAhead();
+                    && (index.flows == null
+                            ? index.deliverableCount() < 3 * context.limits.readAhead()
+                            : index.redrivenCount < context.limits.readAhead());
         }
-        MessageMap deliverable = state.index().deliverable.get(key);
-        return (state.settings.ttlMillis() > 0 || hasDemand(key))
-                && (deliverable == null || deliverable.size() < stock);
+        boolean isLow = index.deliverableCount(key) < window.partitionStock();
+        return isWanted(key)
+                && (window.cursorsMayFillLanes()
+                        ? isLow || (index.flows != null && hasDemand(key))
+                        : isLow && state.lanes.of(key).isEmpty());
+    }
+
+    private boolean isWanted(PartitionKey key) {
+        return state.settings.ttlMillis() > 0 || hasDemand(key);
     }
 
     private boolean hasDemand(PartitionKey key) {
@@ -338,13 +366,24 @@ final class ScanPlanner {
     }
 
     void cancel(long effectId) {
-        Optional.ofNullable(inFlight.remove(effectId)).ifPresent(scan -> scanning.remove(cursorKeyOf(scan), effectId));
+        ShareEffect.Scan scan = inFlight.remove(effectId);
+        if (scan != null && scan.offsets().isEmpty()) {
+            scanning.remove(cursorKeyOf(scan), effectId);
+        } else if (scan != null) {
+            lanes.cancel(scan.partition());
+        }
     }
 
     void onScanned(ShareResult.Scanned result) {
         ShareEffect.Scan scan = inFlight.remove(result.effectId());
         if (scan == null) {
             return; // the scan of a deleted group with the same name
+        } else if (!scan.offsets().isEmpty()) {
+            lanes.onScanned(scan, result);
+            if (result.logStartOffset() > scan.offset()) {
+                lanes.dropBelow(scan.partition(), result.logStartOffset());
+            }
+            return;
         }
         boolean isRedrive = scan.redrivenTopicId() != 0;
         PartitionKey key = cursorKeyOf(scan);
@@ -355,6 +394,7 @@ final class ScanPlanner {
         if (!isCurrent
                 || cursor == null
                 || !sourceOf(cursor).equals(scan.partition())
+                || !scan.classification().equals(state.settings.classification())
                 || (!isRedrive && scan.readCommitted() != state.settings.readCommitted())
                 || (!isRedrive && !scan.filter().equals(state.settings.filter()))) {
             return;
@@ -380,29 +420,18 @@ final class ScanPlanner {
         dropDeletedRecords(scan.partition(), result.logStartOffset());
     }
 
-    /** Tracks the messages below an offset as far as the limits allow, and returns the next offset to scan. */
+    /** Places the messages below an offset as far as the limits allow, and returns the next offset to scan. */
     private long track(List<StoredShareMessage> found, long endOffset) {
-        StoredShareMessages.Builder added = StoredShareMessages.newBuilder();
-        long sequence = state.lastSequence();
+        MessageIntake intake = new MessageIntake(state, context);
         long next = endOffset;
-        int capacity = capacity();
         for (StoredShareMessage message : found) {
-            MessageLocation location = MessageLocation.of(message);
-            if (location.payloadOffset() >= endOffset || added.getMessagesCount() >= capacity) {
-                next = Math.min(endOffset, location.payloadOffset());
+            long offset = MessageLocation.of(message).payloadOffset();
+            if (offset >= endOffset || !intake.add(message, null)) {
+                next = Math.min(endOffset, offset);
                 break;
             }
-            // A redrive restarts the time to live, or the message would fail again at once. A producer's timestamp in
-            // the future does not extend it.
-            boolean startsNow = location.redriven() || message.getTimestampMillis() < 0;
-            long sinceMillis =
-                    startsNow ? context.nowMillis : Math.min(context.nowMillis, message.getTimestampMillis());
-            added.addMessages(message.toBuilder().setSequence(++sequence).setTimestampMillis(sinceMillis));
         }
-        if (added.getMessagesCount() > 0) {
-            state.write(ShareGroupState.newRecord().setMessages(added));
-            state.count(Outcome.REDRIVEN, MessageLocation.of(found.get(0)).redriven() ? added.getMessagesCount() : 0);
-        }
+        intake.finish();
         return next;
     }
 
@@ -410,6 +439,7 @@ final class ScanPlanner {
     private void dropDeletedRecords(PartitionKey partition, long logStartOffset) {
         if (logStartOffset > logStarts.getOrDefault(partition, 0L)) {
             logStarts.put(partition, logStartOffset);
+            lanes.dropBelow(partition, logStartOffset);
             state.finish(
                     state.messages.stream()
                             .filter(message ->

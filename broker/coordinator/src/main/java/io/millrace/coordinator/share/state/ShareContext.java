@@ -38,6 +38,9 @@ final class ShareContext {
 
     long lastWaitId;
 
+    /** Whether every broker can read lanes. */
+    boolean lanesEnabled;
+
     /** Unlike {@link #scans}, it includes the scans of deleted groups, which still occupy the runtime. */
     int scansInFlight;
 

@@ -30,6 +30,7 @@ public sealed interface ShareEffect extends Effect {
      * @param redrivenTopicId if not 0, the partition holds dead letters, and the group's from this topic are wanted
      * @param unattended whether no authorized request has asked for the messages, so only {@code ttl.ms} needs them
      * @param sinceMillis the time for {@link #BY_DURATION}, since the epoch
+     * @param offsets if not empty, the only offsets to read, in ascending order and starting with {@code offset}
      */
     record Scan(
             String group,
@@ -43,7 +44,9 @@ public sealed interface ShareEffect extends Effect {
             RunAs runAs,
             boolean unattended,
             boolean readCommitted,
-            long sinceMillis)
+            long sinceMillis,
+            Classification classification,
+            List<Long> offsets)
             implements ShareEffect {
         @Override
         public String tenant() {
@@ -134,7 +137,9 @@ public sealed interface ShareEffect extends Effect {
         DISCARDED,
         REDRIVEN,
         LOST,
-        FILTER_FAILED
+        FILTER_FAILED,
+        PRIORITY_FAILED,
+        FAIRNESS_KEY_FAILED
     }
 
     /** Updates the metrics once the outcome is durable. */

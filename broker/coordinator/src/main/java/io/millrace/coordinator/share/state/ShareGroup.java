@@ -72,6 +72,9 @@ final class ShareGroup {
     /** The scans that start again at the next check. The planner treats them as in flight until then. */
     private final List<Long> postponedScans = new ArrayList<>();
 
+    /** As of the latest check, for the metrics. */
+    BacklogReport backlog = BacklogReport.EMPTY;
+
     private long checkAtMillis;
 
     /** Until when members of the previous coordinator may still be unknown. */
@@ -81,8 +84,9 @@ final class ShareGroup {
         this.context = context;
         this.state = new ShareGroupState(name, context);
         this.breaker = new CircuitBreaker(state, context);
-        this.leases = new LeaseManager(state, context, breaker);
-        this.scans = new ScanPlanner(state, context);
+        LanePlanner lanes = new LanePlanner(state, context);
+        this.leases = new LeaseManager(state, context, breaker, lanes);
+        this.scans = new ScanPlanner(state, context, lanes);
         this.deadLetters = new DeadLetterPlanner(state, context);
     }
 
@@ -162,6 +166,10 @@ final class ShareGroup {
                 new Session(heartbeat.getClientId(), heartbeat.getHost(), heartbeat.getRack(), topicIds, untilMillis));
         if (!command.getKafka()) {
             topicIds.forEach(scans::decideStart);
+        }
+        if (!state.settings.classification().isEmpty()) {
+            // A consumer with long jobs rarely asks for messages. Its next request must find the urgent ones.
+            topicIds.forEach(scans::keepScanning);
         }
         boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
         if (!ready) {
@@ -257,6 +265,7 @@ final class ShareGroup {
             checkAtMillis = context.nowMillis + CHECK_INTERVAL_MILLIS;
             postponedScans.forEach(scans::cancel);
             postponedScans.clear();
+            backlog = BacklogReport.of(state, context.nowMillis);
             members.values().removeIf(session -> session.untilMillis() <= context.nowMillis);
         }
     }
@@ -308,7 +317,7 @@ final class ShareGroup {
         charge(context.groups, 1);
         charge(context.members, members.size());
         charge(context.partitions, state.cursors.size());
-        charge(context.tracked, state.messages.size());
+        charge(context.tracked, state.cost());
         charge(context.scans, scans.inFlightCount());
     }
 
@@ -341,7 +350,10 @@ final class ShareGroup {
     }
 
     ShareReply describe(int brokerId) {
+        BacklogReport report = BacklogReport.of(state, context.nowMillis);
         var described = ShareReply.Described.newBuilder()
+                .addAllLevels(report.levels())
+                .addAllLargestKeys(report.largestKeys())
                 .putAllSettings(state.settings.values())
                 .addAllOverridden(state.header.getOverridesMap().keySet())
                 .setSettingsOnly(state.header.getSettingsOnly())
@@ -377,13 +389,19 @@ final class ShareGroup {
         return reply().setDescribed(described).build();
     }
 
-    private static ShareGroupPartition.Builder progress(StoredCursor cursor, List<TrackedMessage> tracked) {
-        long startOffset =
-                tracked.stream().mapToLong(it -> it.stored.getOffset()).reduce(cursor.getPosition(), Math::min);
+    private ShareGroupPartition.Builder progress(StoredCursor cursor, List<TrackedMessage> tracked) {
+        PartitionKey key = ShareGroupState.keyOf(cursor);
+        long inLanes = state.lanes
+                .chunksOf(key)
+                .mapToLong(chunk -> chunk.offsets.count())
+                .sum();
+        long startOffset = tracked.stream()
+                .mapToLong(it -> it.stored.getOffset())
+                .reduce(state.lanes.startOffset(key, cursor.getPosition()), Math::min);
         return ShareGroupPartition.newBuilder()
                 .setPartition(cursor.getPartition())
                 .setStartOffset(Math.max(0, startOffset))
-                .setBacklog(tracked.size())
+                .setBacklog(tracked.size() + inLanes)
                 .setLeased(count(tracked, Status.LEASED))
                 .setDelayed(count(tracked, Status.DELAYED))
                 .setDeadLettered(cursor.getDeadLettered())

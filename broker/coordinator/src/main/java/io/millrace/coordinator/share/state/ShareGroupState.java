@@ -3,6 +3,7 @@ package io.millrace.coordinator.share.state;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredLanes;
 import io.millrace.coordinator.format.StoredReceipt;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareMessage;
@@ -12,6 +13,8 @@ import io.millrace.coordinator.format.StoredShareReset;
 import io.millrace.coordinator.format.StoredTransition;
 import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.share.lane.Lane;
+import io.millrace.coordinator.share.lane.LaneTable;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
@@ -31,20 +34,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated state of one share group. Only {@link #apply} changes it, during replay and for new decisions alike.
- * Every record sets values instead of adjusting them, so a checkpoint repairs the replay of a truncated log.
+ * The replicated state of one share group. Apart from {@link MessageIntake}, only {@link #apply} changes it, during
+ * replay and for new decisions alike. A checkpoint replaces all values, so it repairs the replay of a truncated log.
  */
 final class ShareGroupState {
     private static final StoredDelivery FINISHED =
             StoredDelivery.newBuilder().setStatus(Status.FINISHED).build();
     private static final int MESSAGES_PER_RECORD = 250;
+    private static final int CHUNKS_PER_RECORD = 8;
     private static final int RECEIPTS_MAX = 1_000;
     private static final int RECEIPT_OFFSETS_MAX = 20_000;
 
     final String name;
 
     /**
-     * How far the group has scanned each partition. Every message below a position is finished or in {@link #messages}.
+     * How far the group has scanned each partition. Every message below a position is finished, tracked or in a lane.
      * This holds after a failover too, because the messages and the position of a scan commit together. Only a reset
      * moves a partition's position back.
      */
@@ -55,6 +59,8 @@ final class ShareGroupState {
      * sequence than all others. Its status changes only as {@link #mayEnter} and {@link #mayFinish} allow.
      */
     final MessageMap messages = new MessageMap();
+
+    final LaneTable lanes = new LaneTable();
 
     /**
      * The latest settlements, oldest first. A consumer that has lost a response repeats its settlement, and the lease
@@ -108,6 +114,7 @@ final class ShareGroupState {
             }
             case CURSOR -> cursors.put(keyOf(record.getCursor()), record.getCursor());
             case MESSAGES -> record.getMessages().getMessagesList().forEach(this::applyMessage);
+            case LANES -> lanes.apply(record.getLanes());
             case TRANSITION -> applyTransition(record.getTransition());
             case RECEIPT -> applyReceipt(record.getReceipt());
             case TOPIC_DELETED -> {
@@ -115,6 +122,7 @@ final class ShareGroupState {
                 cursors.values().removeIf(cursor -> cursor.getTopicId() == id || cursor.getDeadLetterTopicId() == id);
                 // Messages that were redriven from a deleted dead-letter topic stay, until a read reports them lost.
                 removeMessages(message -> message.stored.getTopicId() == id);
+                lanes.removePartitions(partition -> partition.topicId() == id);
                 index = null;
             }
             case RESET -> applyReset(record.getReset());
@@ -144,7 +152,17 @@ final class ShareGroupState {
         return new PartitionKey(cursor.getTopicId(), cursor.getPartition());
     }
 
-    private void applyMessage(StoredShareMessage stored) {
+    /** Returns the group's use of memory, in tracked messages. */
+    int cost() {
+        FlowIndex flows = index().flows;
+        return messages.size() + lanes.cost() + (flows == null ? 0 : flows.cost());
+    }
+
+    int freeLeases(PartitionKey partition) {
+        return settings.partitionLeasesMax() - index().leaseCount(partition);
+    }
+
+    void applyMessage(StoredShareMessage stored) {
         TrackedMessage message = new TrackedMessage(stored);
         messages.put(message.sequence(), message);
         if (index != null) {
@@ -176,6 +194,7 @@ final class ShareGroupState {
         reset.getCursorsList().forEach(cursor -> changed.put(keyOf(cursor), cursor));
         cursors.keySet().removeIf(key -> removed.contains(key.topicId()));
         cursors.putAll(changed);
+        lanes.removePartitions(partition -> removed.contains(partition.topicId()) || changed.containsKey(partition));
         if (removeMessages(message -> message.status() != Status.FAILED
                 && message.status() != Status.WRITING
                 && (removed.contains(message.stored.getTopicId()) || changed.containsKey(message.source())))) {
@@ -216,6 +235,13 @@ final class ShareGroupState {
             }
             records.add(newRecord().setMessages(chunk));
         }
+        for (Iterator<Lane.Chunk> rest = lanes.chunks().iterator(); rest.hasNext(); ) {
+            StoredLanes.Builder part = StoredLanes.newBuilder();
+            while (rest.hasNext() && part.getChunksCount() < CHUNKS_PER_RECORD) {
+                part.addChunks(rest.next().toStored());
+            }
+            records.add(newRecord().setLanes(part));
+        }
         return records.stream()
                 .map(record -> new KeyedRecord<>(name, record.build()))
                 .toList();
@@ -231,6 +257,11 @@ final class ShareGroupState {
     void write(StoredShareRecord.Builder builder) {
         StoredShareRecord record = builder.build();
         apply(record);
+        log(record);
+    }
+
+    /** Adds a record whose changes are already applied to the output of the current event. */
+    void log(StoredShareRecord record) {
         context.records.add(new KeyedRecord<>(name, record));
     }
 
@@ -288,7 +319,7 @@ final class ShareGroupState {
             case DISCARDED -> message.status() == Status.FAILED;
             case DEAD_LETTERED -> message.status() == Status.WRITING;
             case LOST -> true;
-            case DELIVERED, RETRIED, REDRIVEN, FILTER_FAILED -> false;
+            case DELIVERED, RETRIED, REDRIVEN, FILTER_FAILED, PRIORITY_FAILED, FAIRNESS_KEY_FAILED -> false;
         };
     }
 

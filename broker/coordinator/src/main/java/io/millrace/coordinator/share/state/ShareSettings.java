@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param startPosition the position in a new topic, as a constant of {@link ShareEffect}
  * @param startAgeMillis the duration of {@code by_duration}, or else 0
  * @param deadLetterTopic the topic for dead letters in Kafka's format (KIP-1191), or empty
+ * @param keyLeasesMax 0 if the leases of a fairness key are not limited
  * @param ttlMillis 0 if messages do not expire
  * @param breakerPercent 0 if the circuit breaker is off
  */
@@ -51,6 +52,9 @@ public record ShareSettings(
         int sessionMillis,
         int heartbeatMillis,
         String filter,
+        Classification classification,
+        boolean strictPriority,
+        int keyLeasesMax,
         int leaseMillis,
         int retriesMax,
         boolean isolatesLastAttempt,
@@ -60,6 +64,8 @@ public record ShareSettings(
         int breakerPercent,
         long breakerPauseMillis) {
     public static final String FILTER = "filter";
+    public static final String PRIORITY = "priority";
+    public static final String FAIRNESS_KEY = "fairness.key";
 
     /** The override of a group that a Kafka client has created. */
     public static final Map<String, String> KAFKA = Map.of("defaults", "kafka");
@@ -136,6 +142,30 @@ public record ShareSettings(
             "The heartbeat interval of Kafka consumers.");
     private static final Setting<String> EXPRESSION =
             define(FILTER, null, TextType.TEXT, "", "Selects messages. A change does not affect those read ahead.");
+    private static final Setting<String> LEVEL = define(
+            PRIORITY,
+            null,
+            TextType.TEXT,
+            "",
+            "An expression for a message's level, from 0 to 9. Higher levels go first. If it fails, the level is 0.");
+    private static final Setting<Boolean> STRICT = define(
+            "priority.strict",
+            null,
+            FLAG,
+            "false",
+            "With false, the waiting lower levels together get a tenth of the deliveries. With true, they get none.");
+    private static final Setting<String> FAIRNESS = define(
+            FAIRNESS_KEY,
+            null,
+            TextType.TEXT,
+            "",
+            "An expression for a key, such as a tenant. The keys of a level get equal shares of its deliveries.");
+    private static final Setting<Long> KEY_LEASES_MAX = define(
+            "fairness.max.leases",
+            null,
+            wholeNumbers(0, 20_000),
+            "0",
+            "The most leases of one fairness key, in all levels. 0 turns it off. It needs fairness.key.");
     private static final Setting<Long> LEASE = define(
             "lease.ms",
             "share.record.lock.duration.ms",
@@ -185,7 +215,13 @@ public record ShareSettings(
     public static final SettingCatalog CATALOG = new SettingCatalog("share group", DEFINED);
 
     /** The settings that need feature level 3. */
-    public static final Set<String> SINCE_LEVEL_3 = Set.of(DEAD_LETTER_TOPIC.name(), DEAD_LETTER_COPY.name());
+    public static final Set<String> SINCE_LEVEL_3 = Set.of(
+            DEAD_LETTER_TOPIC.name(),
+            DEAD_LETTER_COPY.name(),
+            PRIORITY,
+            STRICT.name(),
+            FAIRNESS_KEY,
+            KEY_LEASES_MAX.name());
 
     private static final Map<String, String> KAFKA_DEFAULTS = Map.of(
             START.name(), "latest",
@@ -198,7 +234,7 @@ public record ShareSettings(
     public static final ShareSettings DEFAULT = of(Map.of());
 
     /**
-     * Parses overrides. It does not compile the filter, and ignores the names that a later version has added.
+     * Parses overrides. It does not compile expressions, and ignores the names that a later version has added.
      *
      * @throws ApiException if a value is invalid
      */
@@ -229,6 +265,9 @@ public record ShareSettings(
                 get(all, SESSION).intValue(),
                 get(all, HEARTBEAT).intValue(),
                 get(all, EXPRESSION),
+                new Classification(get(all, LEVEL), get(all, FAIRNESS)),
+                get(all, STRICT),
+                get(all, FAIRNESS).isEmpty() ? 0 : get(all, KEY_LEASES_MAX).intValue(),
                 get(all, LEASE).intValue(),
                 get(all, RETRIES).intValue(),
                 get(all, ISOLATED),

@@ -4,8 +4,10 @@ import static io.millrace.coordinator.share.state.ShareMessages.rejected;
 import static io.millrace.coordinator.share.state.ShareMessages.reply;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
@@ -13,12 +15,14 @@ import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.coordinator.share.lane.OffsetRuns;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -36,8 +40,8 @@ import java.util.function.LongPredicate;
  */
 public final class ShareStateMachine
         implements CoordinatorStateMachine<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> {
-    /** The totals over all groups. */
-    public record Load(int tracked, int leased, int pausedGroups) {}
+    /** The totals over all groups, and their backlogs, which are up to 5 s old. */
+    public record Load(int tracked, int leased, int pausedGroups, List<BacklogReport> backlogs) {}
 
     /** Ordered by name, because a checkpoint continues after the last key that it has written. */
     private final NavigableMap<String, ShareGroup> groups = new TreeMap<>();
@@ -50,11 +54,32 @@ public final class ShareStateMachine
     /** Tests a topic id. A topic that is newer than this broker's metadata does not count as deleted. */
     private LongPredicate isDeleted = topicId -> false;
 
-    private volatile Load load = new Load(0, 0, 0);
+    private volatile Load load = new Load(0, 0, 0, List.of());
 
     public ShareStateMachine(ShareLimits limits, int brokerId) {
         this.context = new ShareContext(limits);
         this.brokerId = brokerId;
+    }
+
+    /** Throws for an invalid record, which then damages only its group. In the replay, it would stop all groups. */
+    public static void validate(StoredShareRecord record) {
+        if (record.hasGroup()) {
+            ShareSettings.of(record.getGroup().getOverridesMap());
+        }
+        record.getMessages().getMessagesList().forEach(message -> checkLevel(message.getLevel()));
+        for (StoredLaneChunk chunk : record.getLanes().getChunksList()) {
+            checkLevel(chunk.getLevel());
+            if (chunk.getKind() == StoredLaneChunk.Kind.UNRECOGNIZED
+                    || OffsetRuns.decode(chunk.getOffsets()).count() == 0) {
+                throw new IllegalArgumentException("a lane is empty, or of an unknown kind");
+            }
+        }
+    }
+
+    private static void checkLevel(int level) {
+        if (level < 0 || level >= Classification.LEVELS) {
+            throw new IllegalArgumentException("the priority level " + level + " is not between 0 and 9");
+        }
     }
 
     public void replay(KeyedRecord<StoredShareRecord> record) {
@@ -251,6 +276,7 @@ public final class ShareStateMachine
             ClusterMetadata metadata, long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
         isDeleted = metadata.deletedTopicIds();
+        context.lanesEnabled = metadata.featureLevel() >= FeatureRange.LANES;
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged) {
                 group.removeDeletedTopics(isDeleted);
@@ -333,11 +359,13 @@ public final class ShareStateMachine
     private StateChange<KeyedRecord<StoredShareRecord>, ShareReply> takeChange() {
         int leased = 0;
         int paused = 0;
+        List<BacklogReport> backlogs = new ArrayList<>();
         for (ShareGroup group : groups.values()) {
+            backlogs.add(group.backlog);
             leased += group.state.index().leaseCount();
             paused += group.state.header.getPaused() ? 1 : 0;
         }
-        load = new Load((int) context.tracked.used(), leased, paused);
+        load = new Load((int) context.tracked.used(), leased, paused, backlogs);
         return context.takeChange();
     }
 }

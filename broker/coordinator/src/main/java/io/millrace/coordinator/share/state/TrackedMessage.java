@@ -22,6 +22,9 @@ final class TrackedMessage implements Comparable<TrackedMessage> {
 
     @Nullable TrackedMessage newer;
 
+    /** Null unless the group has a {@link FlowIndex}. */
+    FlowIndex.@Nullable Stock stock;
+
     TrackedMessage(StoredShareMessage stored) {
         this.stored = stored;
         this.delivery = stored.getDelivery();
