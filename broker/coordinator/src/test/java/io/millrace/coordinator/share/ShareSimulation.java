@@ -5,7 +5,9 @@ import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredLaneChunk;
 import io.millrace.coordinator.format.StoredShareGroup;
+import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
@@ -28,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * A share group under failovers, checkpoints and network faults, with consumers that fail, stall and die. The checks use
@@ -40,7 +43,9 @@ final class ShareSimulation {
     private static final long TOPIC = 5;
     private static final int LEASE_MILLIS = 400;
     private static final int RETRIES = 2;
-    private static final int RANGE = 1_000;
+    private static final int RANGE = 2_000;
+    private static final int BLOCKED_KEY = 9;
+    private static final int TRACKED_MAX = 400;
 
     enum Bug {
         NONE,
@@ -53,7 +58,31 @@ final class ShareSimulation {
         DOES_NOT_STORE_WRITE_NUMBERS,
         OMITS_MESSAGES_FROM_CHECKPOINTS,
         OVERTAKES_WITH_THE_SAME_PRODUCER_ID,
-        IGNORES_KEYS
+        IGNORES_KEYS,
+        DOES_NOT_STORE_LANE_APPENDS(Scenario.LANES),
+        DOES_NOT_STORE_LANE_TRIMS(Scenario.LANES),
+        OMITS_LANES_FROM_CHECKPOINTS(Scenario.LANES),
+        RESCAN_SKIPS_A_RECORD(Scenario.LANES),
+        LANES_IGNORE_KEYS(Scenario.LANES),
+        OPENS_NO_LANES(Scenario.BLOCKED_KEY);
+
+        final Scenario scenario;
+
+        Bug() {
+            this(Scenario.PLAIN);
+        }
+
+        Bug(Scenario scenario) {
+            this.scenario = scenario;
+        }
+    }
+
+    enum Scenario {
+        PLAIN,
+        /** Bursts with levels and tenants. The settings change, and an expression's result differs between reads. */
+        LANES,
+        /** One key never finishes a message, and has more of them than the group can track. */
+        BLOCKED_KEY
     }
 
     static final class Violation extends RuntimeException {
@@ -91,21 +120,30 @@ final class ShareSimulation {
     int acknowledged;
     int deadLetters;
     int resets;
+    final Set<StoredLaneChunk.Kind> laneKinds = new HashSet<>();
 
     private final Bug bug;
+    private final Scenario scenario;
     private final boolean ordered;
     private final Map<MessageLocation, List<History>> ranges = new LinkedHashMap<>();
     private final long[] starts = new long[2];
     private final Map<Long, Short> epochsByProducer = new HashMap<>();
 
-    ShareSimulation(long seed, Bug bug) {
+    ShareSimulation(long seed, Scenario scenario, Bug bug) {
+        this.scenario = scenario;
         this.bug = bug;
         this.network = new SimulatedNetwork(seed);
-        this.ordered = network.chance(0.7);
+        this.ordered = network.chance(0.7) || scenario == Scenario.BLOCKED_KEY;
+        int trackedMax =
+                switch (scenario) {
+                    case PLAIN -> 30;
+                    case LANES -> network.pick(List.of(30, 80, TRACKED_MAX));
+                    case BLOCKED_KEY -> TRACKED_MAX;
+                };
         this.coordinator = new SimulatedCoordinator<>(
                 network,
                 new ShareCoordinator(
-                        new ShareLimits(1, 10, 10, 30, 30, 4, 8, 16),
+                        new ShareLimits(1, 10, 10, trackedMax, trackedMax, 4, 8, 16),
                         1,
                         () -> 1_000_000 + network.nowMillis() + network.random.nextInt(400),
                         (outcome, count) -> {}),
@@ -115,16 +153,26 @@ final class ShareSimulation {
                         bug == Bug.FORGETS_EFFECTS_IN_FAILOVER,
                         false,
                         record -> isOmitted(record.value()),
-                        record -> bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS
-                                && record.value().hasMessages()),
+                        record -> (bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS
+                                        && record.value().hasMessages())
+                                || (bug == Bug.OMITS_LANES_FROM_CHECKPOINTS
+                                        && record.value().hasLanes())),
                 this::perform,
-                record -> record.value().getReset().getCursorsList().forEach(this::onReset));
+                record -> {
+                    record.value().getReset().getCursorsList().forEach(this::onReset);
+                    record.value().getLanes().getChunksList().forEach(chunk -> laneKinds.add(chunk.getKind()));
+                });
+        if (scenario != Scenario.PLAIN && bug != Bug.OPENS_NO_LANES) {
+            coordinator.metadata = ShareCommands.WITH_LANES;
+        }
     }
 
     private boolean isOmitted(StoredShareRecord record) {
         Status status = record.getTransition().getDelivery().getStatus();
         return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
                 || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
+                || (bug == Bug.DOES_NOT_STORE_LANE_APPENDS && record.getLanes().getAppendsCount() > 0)
+                || (bug == Bug.DOES_NOT_STORE_LANE_TRIMS && record.getLanes().getTrimsCount() > 0)
                 || (bug == Bug.DOES_NOT_STORE_RESETS && record.hasReset())
                 || (bug == Bug.DOES_NOT_STORE_WRITE_NUMBERS && record.hasGroup());
     }
@@ -136,6 +184,17 @@ final class ShareSimulation {
                 .putOverrides("lease.ms", String.valueOf(LEASE_MILLIS))
                 .putOverrides("max.retries", String.valueOf(RETRIES))
                 .putOverrides("retry.backoff.ms", "20");
+        if (scenario != Scenario.PLAIN) {
+            group.putAllOverrides(randomFairness());
+            network.faultEvery(
+                    2_000,
+                    () -> coordinator.handle(
+                            ShareCommands.alter(GROUP, randomFairness()).build(), reply -> {}));
+            network.faultEvery(2_000, () -> IntStream.range(0, 30).forEach(i -> produce()));
+        }
+        if (scenario == Scenario.BLOCKED_KEY) {
+            IntStream.rangeClosed(0, TRACKED_MAX + 50).forEach(i -> produce(BLOCKED_KEY));
+        }
         List<StoredShareRecord.Builder> initial =
                 new ArrayList<>(List.of(StoredShareRecord.newBuilder().setGroup(group)));
         if (withResets) {
@@ -163,21 +222,62 @@ final class ShareSimulation {
         network.runFor(8_000);
         network.heal();
         network.runFor(20_000);
+        for (int round = 0; round < 20 && scenario != Scenario.PLAIN && backlog() != blockedCount(); round++) {
+            network.runFor(5_000);
+        }
         ranges.values()
                 .forEach(log -> log.forEach(message -> check(
-                        message.processed || message.deadLettered || (message.skipped && !message.failed),
+                        message.processed
+                                || message.deadLettered
+                                || message.key == BLOCKED_KEY
+                                || (message.skipped && !message.failed),
                         message,
-                        "was lost")));
-        ShareReply described = coordinator.inspect(ShareCommands.describe(GROUP).build());
-        if (!described.hasDescribed()
-                || described.getDescribed().getPartitionsList().stream()
-                        .anyMatch(partition -> partition.getSummary().getBacklog() > 0)) {
-            throw new Violation("the group is stuck: " + described);
+                        "was lost, or made no progress")));
+        if (backlog() != blockedCount()) {
+            throw new Violation("the group is stuck with a backlog of " + backlog());
         }
     }
 
+    /** Includes the messages that the group has not scanned. */
+    private long backlog() {
+        ShareReply reply = coordinator.inspect(ShareCommands.describe(GROUP).build());
+        long backlog = reply.hasDescribed() ? 0 : -1;
+        for (ShareReply.PartitionProgress progress : reply.getDescribed().getPartitionsList()) {
+            int partition = progress.getPartition().getPartition();
+            long end = starts[partition]
+                    + logOf(new PartitionKey(TOPIC, partition), starts[partition])
+                            .size();
+            backlog += progress.getSummary().getBacklog() + end - progress.getScannedOffset();
+        }
+        return backlog;
+    }
+
+    private long blockedCount() {
+        return ranges.values().stream()
+                .flatMap(List::stream)
+                .filter(message -> message.key == BLOCKED_KEY && !message.deadLettered && !message.processed)
+                .count();
+    }
+
+    /** The state machine does not evaluate expressions, so any text will do. */
+    private Map<String, String> randomFairness() {
+        List<String> expressions = List.of("", "a", "b");
+        return Map.of(
+                "priority",
+                network.pick(expressions),
+                "fairness.key",
+                network.pick(expressions),
+                "priority.strict",
+                String.valueOf(network.chance(0.3)),
+                "fairness.max.leases",
+                network.pick(List.of("0", "0", "1", "3")));
+    }
+
     private void produce() {
-        int key = 1 + network.random.nextInt(8);
+        produce(1 + network.random.nextInt(8));
+    }
+
+    private void produce(int key) {
         List<History> log = logOf(new PartitionKey(TOPIC, key % 2), starts[key % 2]);
         log.add(new History(
                 new MessageLocation(new PartitionKey(TOPIC, key % 2), starts[key % 2] + log.size()),
@@ -247,13 +347,16 @@ final class ShareSimulation {
     }
 
     private void settle(String member, History message, int count) {
-        boolean succeeds = !message.poison && network.chance(0.9);
+        boolean succeeds = message.key != BLOCKED_KEY && !message.poison && network.chance(0.9);
         Action action = succeeds ? Action.ACKNOWLEDGE : network.chance(0.2) ? Action.REJECT : Action.RELEASE;
         message.processed |= succeeds;
         message.heldUntilMillis = count == message.latestCount ? 0 : message.heldUntilMillis;
         var settlement = ShareCommands.leaseAction(
                         message.location.partition(), List.of(message.location.offset()), action)
                 .setDeliveryCount(count);
+        if (message.key == BLOCKED_KEY) {
+            settlement.setDelayMillis(3_600_000);
+        }
         var command = ShareCommands.settle(GROUP, member, settlement)
                 .setKafka(!succeeds && member.equals("a"))
                 .build();
@@ -287,13 +390,38 @@ final class ShareSimulation {
     }
 
     private ShareResult.Scanned read(ShareEffect.Scan scan) {
+        if (!scan.offsets().isEmpty()) {
+            // The limit on bytes can end a rescan early.
+            var offsets = scan.offsets()
+                    .subList(0, network.chance(0.7) ? scan.offsets().size() : 1);
+            var found = offsets.stream()
+                    .skip(bug == Bug.RESCAN_SKIPS_A_RECORD && network.chance(0.02) ? 1 : 0)
+                    .map(offset -> scanned(historyOf(new MessageLocation(scan.partition(), offset)), scan))
+                    .toList();
+            return new ShareResult.Scanned(GROUP, scan.id(), found, offsets.get(offsets.size() - 1) + 1, 0);
+        }
         long from = Math.max(0, scan.offset());
         var found = logOf(scan.partition(), from).stream()
                 .skip(from % RANGE)
                 .limit(scan.offset() < 0 ? 0 : scan.recordsMax())
-                .map(it -> ShareCommands.scannedMessage(it.location, bug == Bug.IGNORES_KEYS ? 0 : it.key, 0, 10))
+                .map(it -> scanned(it, scan))
                 .toList();
         return new ShareResult.Scanned(GROUP, scan.id(), found, from + found.size(), 0);
+    }
+
+    private StoredShareMessage scanned(History message, ShareEffect.Scan scan) {
+        boolean hidesKey = bug == Bug.IGNORES_KEYS
+                || (bug == Bug.LANES_IGNORE_KEYS && !scan.offsets().isEmpty());
+        // Some keys have the same fingerprint.
+        long keyHash = hidesKey ? 0 : ((message.key % 6) << Integer.SIZE) | message.key;
+        var scanned = ShareCommands.scannedMessage(message.location, keyHash, 0, 10).toBuilder();
+        if (!scan.classification().priority().isEmpty()) {
+            scanned.setLevel(network.pick(List.of(0, 0, 0, 5, 9)));
+        }
+        if (!scan.classification().fairnessKey().isEmpty()) {
+            scanned.setFairnessKey(network.pick(List.of("noisy", "noisy", "quiet", "")));
+        }
+        return scanned.build();
     }
 
     /** A write with an unwritable message always fails, whether or not it has appended the others. */

@@ -4,10 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.coordinator.format.StoredLaneChunk.Kind;
+import io.millrace.coordinator.share.ShareSimulation.Scenario;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class ShareSimulationTest {
@@ -17,7 +22,7 @@ class ShareSimulationTest {
     @Test
     void everyMessageIsAcknowledgedOrDeadLetteredOnceAndInKeyOrder() {
         for (int seed = FROM; seed < FROM + SEEDS; seed++) {
-            ShareSimulation simulation = new ShareSimulation(seed, ShareSimulation.Bug.NONE);
+            ShareSimulation simulation = new ShareSimulation(seed, Scenario.PLAIN, ShareSimulation.Bug.NONE);
             try {
                 simulation.run(/* withResets= */ false);
             } catch (RuntimeException e) {
@@ -35,7 +40,7 @@ class ShareSimulationTest {
     void resetsLoseNeitherLaterMessagesNorDeadLetters() {
         int resets = 0;
         for (int seed = FROM; seed < FROM + SEEDS; seed++) {
-            ShareSimulation simulation = new ShareSimulation(seed, ShareSimulation.Bug.NONE);
+            ShareSimulation simulation = new ShareSimulation(seed, Scenario.PLAIN, ShareSimulation.Bug.NONE);
             assertThatCode(() -> simulation.run(/* withResets= */ true))
                     .as("seed %d", seed)
                     .doesNotThrowAnyException();
@@ -47,8 +52,22 @@ class ShareSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void aPlantedBugIsCaught(ShareSimulation.Bug bug) {
-        assertThatThrownBy(() -> IntStream.range(0, 500).forEach(seed -> new ShareSimulation(seed, bug)
+        assertThatThrownBy(() -> IntStream.range(0, 500).forEach(seed -> new ShareSimulation(seed, bug.scenario, bug)
                         .run(bug == ShareSimulation.Bug.DOES_NOT_STORE_RESETS)))
                 .isInstanceOf(ShareSimulation.Violation.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"LANES,false", "LANES,true", "BLOCKED_KEY,false"})
+    void lanesFinishEveryMessageOnceAndLetEveryKeyProgress(Scenario scenario, boolean withResets) {
+        Set<Kind> kinds = new HashSet<>();
+        for (int seed = FROM; seed < FROM + SEEDS; seed++) {
+            ShareSimulation simulation = new ShareSimulation(seed, scenario, ShareSimulation.Bug.NONE);
+            assertThatCode(() -> simulation.run(withResets)).as("seed %d", seed).doesNotThrowAnyException();
+            kinds.addAll(simulation.laneKinds);
+        }
+        if (SEEDS >= 20 && scenario == Scenario.LANES) {
+            assertThat(kinds).contains(Kind.LEVEL, Kind.FLOW, Kind.KEY);
+        }
     }
 }

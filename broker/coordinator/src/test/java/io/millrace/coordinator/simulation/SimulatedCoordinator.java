@@ -53,6 +53,9 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
     private int truncated;
     public int failovers;
 
+    /** What each coordinator receives after loading. */
+    public ClusterMetadata metadata = ClusterMetadata.EMPTY;
+
     /**
      * @param bug the bug that applies to this coordinator
      * @param effects starts an effect, and reports its result
@@ -233,7 +236,7 @@ public final class SimulatedCoordinator<C, R, P extends Message> {
         }
         Leader next = new Leader(loader.finish(network.nowMillis()));
         leader = next;
-        StateChange<R, P> resumed = next.machine.metadataChanged(ClusterMetadata.EMPTY, network.nowMillis());
+        StateChange<R, P> resumed = next.machine.metadataChanged(metadata, network.nowMillis());
         apply(
                 next,
                 bug.forgetsEffectsInFailover() ? new StateChange<>(resumed.records(), resumed.completions()) : resumed);

@@ -2,6 +2,8 @@ package io.millrace.coordinator.share.state;
 
 import static io.millrace.coordinator.share.state.ShareMessages.command;
 
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareCommand.LeaseAction;
@@ -15,6 +17,8 @@ import java.util.Map;
 
 /** Factories for the commands that tests send. */
 public final class ShareCommands {
+    public static final ClusterMetadata WITH_LANES = atLevel(ClusterMetadata.EMPTY, FeatureRange.LANES);
+
     private ShareCommands() {}
 
     public static SubscribedTopic subscribedTopic(String name, long id, int partitions) {
@@ -77,7 +81,7 @@ public final class ShareCommands {
                 .setSettle(ShareCommand.Settle.newBuilder().setMemberId(member).addActions(action));
     }
 
-    static ShareCommand.Builder alter(String group, Map<String, String> changes) {
+    public static ShareCommand.Builder alter(String group, Map<String, String> changes) {
         return command(group)
                 .setNonce("n")
                 .setAlter(ShareCommand.Alter.newBuilder().putAllChanges(changes));
@@ -111,5 +115,22 @@ public final class ShareCommands {
                         .setDeadLetterTopicId(deadLetterTopicId)
                         .setEndOffset(endOffset)
                         .setRedrive(redrive));
+    }
+
+    private static ClusterMetadata atLevel(ClusterMetadata it, int featureLevel) {
+        return new ClusterMetadata(
+                it.clusterId(),
+                it.controllerEpoch(),
+                it.controllerId(),
+                it.brokers(),
+                it.draining(),
+                it.topics(),
+                it.brokerSettings(),
+                it.rebalancing(),
+                it.quorum(),
+                it.security(),
+                featureLevel,
+                it.members(),
+                it.appliedIndex());
     }
 }

@@ -1,0 +1,400 @@
+package io.millrace.coordinator.share.state;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.format.StoredShareRecord;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.node.security.RunAs;
+import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.FairnessKeyBacklog;
+import io.millrace.protocol.v1.PriorityBacklog;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests priorities, fairness and lanes with a tenth of the real limits, so the window is 15,000 messages. */
+class FairDeliveryTest {
+    private static final long TOPIC = 5;
+    private static final int BACKLOG = 50_000;
+
+    private record Job(int level, String tenant, long key) {}
+
+    private final List<List<Job>> partitions = List.of(new ArrayList<>(), new ArrayList<>());
+    private final List<KeyedRecord<StoredShareRecord>> log = new ArrayList<>();
+    private final List<ShareEffect.Scan> scans = new ArrayList<>();
+    private final Set<MessageLocation> acknowledged = new HashSet<>();
+    private ShareLimits limits = new ShareLimits(10, 10, 10, 15_000, 20_000, 20, 1_000, 2_000);
+    private ShareStateMachine machine = new ShareStateMachine(limits, 1);
+    private long now = 1_000;
+    private long logStart;
+    private boolean rescansHang;
+    private int wakeUps;
+
+    @Test
+    void urgentMessageAndAnotherTenantOvertakeABacklog() {
+        produce(0, BACKLOG, i -> new Job(0, "noisy", 0));
+        join();
+        consume(5, 1);
+        failOver();
+        produce(0, 1, i -> new Job(0, "quiet", 0));
+        produce(0, 1, i -> new Job(9, "noisy", 0));
+        assertThat(describe().getLevelsList())
+                .extracting(PriorityBacklog::getLevel, PriorityBacklog::getBacklog, PriorityBacklog::getOldestAgeMillis)
+                .containsExactly(tuple(9, 1L, 999L), tuple(0, BACKLOG - 4L, 999L));
+        assertThat(describe().getLargestKeysList())
+                .extracting(FairnessKeyBacklog::getKey)
+                .containsExactly("noisy", "quiet");
+        assertThat(consume(1, 1)).extracting(Job::level).containsExactly(9);
+        assertThat(consume(2, 1)).extracting(Job::tenant).contains("quiet");
+        assertThat(machine.load().tracked()).isLessThan(3_000);
+        drain();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void tenTenantsGetEqualShares(boolean interleaved) {
+        produce(0, BACKLOG, i -> new Job(0, "t" + (interleaved ? i % 10 : i * 10 / BACKLOG), 0));
+        produce(1, BACKLOG, i -> new Job(0, "t0", 0));
+        join();
+        assertThat(count(consume(200, 100), Job::tenant).values()).hasSize(10).allMatch(n -> Math.abs(n - 2_000) <= 20);
+    }
+
+    @Test
+    void sharesDoNotDependOnTheBrokerThatLeadsATenantsPartition() {
+        produce(0, 20_000, i -> new Job(0, "t" + i % 4, 0));
+        produce(1, 20_000, i -> new Job(0, "alone", 0));
+        join();
+        List<Job> jobs = new ArrayList<>();
+        for (int i = 0; i < 400; i++) {
+            jobs.addAll(settle(acquire(20, i % 2), Action.ACKNOWLEDGE));
+        }
+        assertThat(count(jobs, Job::tenant).values()).hasSize(5).allMatch(n -> Math.abs(n - 1_000) <= 50);
+        now += 1_000; // the leader of partition 0 is unreachable
+        for (int i = 0; i < 10; i++) {
+            assertThat(acquire(20, 1)).hasSize(20);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 100})
+    void lowerLevelsKeepATenth(int batch) {
+        produce(0, BACKLOG, i -> new Job(List.of(0, 3, 9).get(i % 3), "", 0));
+        join();
+        Map<Integer, Long> counts = count(consume(10_000 / batch, batch), Job::level);
+        assertThat(counts.get(3)).isBetween(780L, 820L);
+        assertThat(counts.get(0)).isBetween(190L, 210L);
+    }
+
+    @Test
+    void strictPriorityWaitsForARescanButNotForever() {
+        produce(0, BACKLOG, i -> new Job(i % 2 * 9, "", 0));
+        join("priority.strict=true");
+        assertThat(consume(50, 100)).hasSize(5_000).allMatch(job -> job.level() == 9);
+        rescansHang = true;
+        assertThat(consume(50, 100)).hasSizeLessThan(5_000).allMatch(job -> job.level() == 9);
+        now += 2_000;
+        assertThat(consume(1, 100)).hasSize(100);
+    }
+
+    @Test
+    void streamOfNewTenantsDoesNotStarveAnOldOne() {
+        produce(0, 1_000, i -> new Job(0, "old", 0));
+        join();
+        List<Job> jobs = new ArrayList<>();
+        for (int round = 0; round < 200; round++) {
+            String tenant = "new" + round;
+            produce(0, 1, i -> new Job(0, tenant, 0));
+            jobs.addAll(consume(1, 1));
+        }
+        assertThat(count(jobs, Job::tenant).get("old")).isGreaterThan(10);
+    }
+
+    @Test
+    void leaseLimitCoversAllLevelsPartitionsAndLastAttempts() {
+        produce(0, 100, i -> new Job(i % 10, "a", 0));
+        produce(1, 100, i -> new Job(0, "a", 0));
+        join("fairness.max.leases=3", "max.retries=1", "retry.backoff.ms=0");
+        List<Lease> held = acquire(50);
+        failOver();
+        assertThat(held).hasSize(3);
+        assertThat(acquire(50)).isEmpty();
+        assertThat(wakeUps).isZero();
+        settle(held, Action.RELEASE);
+        assertThat(wakeUps).isOne();
+        configure("fairness.max.leases=1");
+        assertThat(acquire(50)).extracting(Lease::deliveryCount).containsExactly(2);
+        assertThat(send(ShareCommands.acquire("g", "b", TOPIC, 50, 0))
+                        .getAcquired()
+                        .getRunsList())
+                .isEmpty();
+    }
+
+    @Test
+    void tenantWhoseMessagesAllFailLeavesMemoryForOthers() {
+        produce(0, BACKLOG, i -> new Job(0, "failing", 0));
+        join();
+        while (!settle(acquire(500), Action.RELEASE).isEmpty()) {}
+        produce(0, 1, i -> new Job(0, "healthy", 0));
+        assertThat(consume(1, 1)).extracting(Job::tenant).containsExactly("healthy");
+    }
+
+    @Test
+    void keyOrderOutranksPriorityAlsoInALane() {
+        produce(0, BACKLOG, i -> new Job(0, "", i + 1));
+        produce(0, 1, i -> new Job(9, "", BACKLOG));
+        produce(0, 1, i -> new Job(9, "", -1));
+        join("ordering=key");
+        failOver();
+        produce(0, 1, i -> new Job(8, "other", BACKLOG));
+        assertThat(consume(1, 1)).extracting(Job::key).containsExactly(-1L);
+        assertThat(drain())
+                .filteredOn(job -> job.key() == BACKLOG)
+                .extracting(Job::level)
+                .containsExactly(0, 9, 8);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "tenant"})
+    void blockedKeyWithALongBacklogDoesNotStopOtherKeys(String fairnessKey) {
+        produce(0, BACKLOG, i -> new Job(0, "", i % 100 == 99 ? i : 1));
+        join("ordering=key", "priority=", "fairness.key=" + fairnessKey);
+        List<Lease> blocking = acquire(1);
+        assertThat(consume(20, 100)).hasSize(BACKLOG / 100);
+        settle(blocking, Action.ACKNOWLEDGE);
+        assertThat(consume(5_000, 100)).hasSize(5_000);
+        configure("ordering=none", "fairness.key=");
+        drain();
+    }
+
+    @Test
+    void millionTenantsTakeBoundedMemoryAndHideNoUrgentMessage() {
+        limits = ShareLimits.DEFAULT;
+        produce(0, 1_000_000, i -> new Job(0, "t" + i, 0));
+        produce(0, 1, i -> new Job(9, "last", 0));
+        join();
+        assertThat(consume(1, 1)).extracting(Job::tenant).containsExactly("last");
+        assertThat(consume(100, 1_000)).hasSize(100_000);
+        assertThat(progress().getBacklog()).isEqualTo(900_000);
+    }
+
+    @Test
+    void tenantWithManyRecordKeysKeepsItsShareBesideOneWithFew() {
+        produce(0, BACKLOG, i -> new Job(0, "noisy", 1 + i % 50));
+        join("ordering=key");
+        produce(0, 1_000, i -> new Job(0, "quiet", 100 + i));
+        assertThat(count(consume(100, 10), Job::tenant).get("quiet")).isBetween(490L, 510L);
+        drain();
+    }
+
+    @Test
+    void retentionAndExpiryReachTheMessagesInLanes() {
+        produce(0, BACKLOG, i -> new Job(0, "t" + i % 3, 0));
+        join();
+        logStart = 30_000;
+        produce(0, 1, i -> new Job(0, "t0", 0));
+        assertThat(List.of(
+                        progress().getLost(),
+                        progress().getStartOffset(),
+                        progress().getBacklog()))
+                .containsExactly(30_000L, 30_000L, 20_001L);
+        configure("ttl.ms=1", "dead.letters=false");
+        assertThat(consume(50, 100)).isEmpty();
+        assertThat(progress().getBacklog()).isZero();
+    }
+
+    @Test
+    void resetDiscardsLanesAndTheirRescans() {
+        produce(0, BACKLOG, i -> new Job(0, "", 0));
+        join();
+        rescansHang = true;
+        consume(5, 100);
+        send(ShareCommands.leave("g", "a"));
+        var start = ShareCommands.startOffsets(ShareCommands.subscribedTopic("t", TOPIC, 2), Map.of(0, 0L));
+        assertThat(send(ShareCommands.reset("g", List.of(start), List.of())).hasWasReset())
+                .isTrue();
+        acknowledged.clear();
+        heartbeat();
+        rescansHang = false;
+        drain();
+    }
+
+    private void produce(int partition, int count, IntFunction<Job> job) {
+        for (int i = 0; i < count; i++) {
+            partitions.get(partition).add(job.apply(i));
+        }
+        runScans();
+    }
+
+    private void join(String... settings) {
+        load();
+        configure("priority=level", "fairness.key=tenant");
+        configure(settings);
+        heartbeat();
+        acquire(0);
+    }
+
+    private void configure(String... settings) {
+        var changes =
+                Arrays.stream(settings).map(it -> it.split("=", 2)).collect(Collectors.toMap(it -> it[0], it -> it[1]));
+        assertThat(send(ShareCommands.alter("g", changes)).hasDescribed()).isTrue();
+    }
+
+    private void heartbeat() {
+        send(ShareCommands.heartbeat("g", "a", List.of(ShareCommands.subscribedTopic("t", TOPIC, 2)), RunAs.NONE));
+    }
+
+    private void load() {
+        scans.clear();
+        wakeUps = 0;
+        machine = new ShareStateMachine(limits, 1);
+        log.forEach(machine::replay);
+        machine.start(now, now);
+        collect(machine.metadataChanged(ShareCommands.WITH_LANES, now));
+    }
+
+    /** Checks that the log leads to the same state, also with a checkpoint at its end. */
+    private void failOver() {
+        var before = machine.snapshot("g");
+        for (int i = 0; i < 2; i++) {
+            load();
+            assertThat(machine.snapshot("g").equals(before)).isTrue();
+            log.addAll(before);
+        }
+        heartbeat();
+    }
+
+    private List<Lease> acquire(int count, int... only) {
+        ShareCommand.Builder command = ShareCommands.acquire("g", "a", TOPIC, count, 0);
+        for (int partition : only) {
+            command.getAcquireBuilder().addPartitions(CommonMessages.encode(new PartitionKey(TOPIC, partition)));
+        }
+        return Lease.listOf(send(command).getAcquired());
+    }
+
+    private List<Job> settle(List<Lease> leases, Action action) {
+        List<MessageLocation> locations = leases.stream().map(Lease::location).toList();
+        assertThat(action != Action.ACKNOWLEDGE || locations.stream().allMatch(acknowledged::add))
+                .as("delivered once")
+                .isTrue();
+        locations.stream()
+                .collect(Collectors.groupingBy(
+                        MessageLocation::partition, Collectors.mapping(MessageLocation::offset, Collectors.toList())))
+                .forEach((partition, offsets) ->
+                        send(ShareCommands.settle("g", "a", ShareCommands.leaseAction(partition, offsets, action))));
+        return locations.stream().map(this::jobAt).toList();
+    }
+
+    private List<Job> consume(int requests, int batch) {
+        List<Job> jobs = new ArrayList<>();
+        for (int i = 0; i < requests; i++) {
+            jobs.addAll(settle(acquire(batch), Action.ACKNOWLEDGE));
+        }
+        return jobs;
+    }
+
+    private List<Job> drain() {
+        List<Job> jobs = new ArrayList<>();
+        while (jobs.addAll(consume(1, 500))) {}
+        assertThat(acknowledged.size())
+                .isEqualTo(partitions.stream().mapToInt(List::size).sum());
+        assertThat(machine.load().tracked()).isZero();
+        return jobs;
+    }
+
+    private static <K> Map<K, Long> count(List<Job> jobs, Function<Job, K> key) {
+        return jobs.stream().collect(Collectors.groupingBy(key, Collectors.counting()));
+    }
+
+    private ShareReply.Described describe() {
+        return send(ShareCommands.describe("g")).getDescribed();
+    }
+
+    private ShareGroupPartition progress() {
+        return describe().getPartitions(0).getSummary();
+    }
+
+    private ShareReply send(ShareCommand.Builder command) {
+        var decision = machine.handle(command.build(), now);
+        collect(decision.change());
+        runScans();
+        return decision.reply();
+    }
+
+    private void collect(StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change) {
+        assertThat(machine.load().tracked()).isLessThan(limits.groupTrackedMax() + 4 * limits.groupTrackedMin());
+        log.addAll(change.records());
+        wakeUps += change.completions().size();
+        change.effects().stream()
+                .filter(ShareEffect.Scan.class::isInstance)
+                .map(ShareEffect.Scan.class::cast)
+                .forEach(scans::add);
+    }
+
+    private void runScans() {
+        for (int count = 0; ; count++) {
+            assertThat(count).as("scans without a pause").isLessThan(10_000);
+            var next = scans.stream()
+                    .filter(it -> it.offsets().isEmpty() ? it.offset() < endOf(it) : !rescansHang)
+                    .findFirst();
+            if (next.isEmpty()) {
+                return;
+            }
+            scans.remove(next.get());
+            collect(machine.effectEnded(read(next.get()), now));
+        }
+    }
+
+    private ShareResult read(ShareEffect.Scan scan) {
+        if (scan.offset() < 0) {
+            return new ShareResult.Scanned("g", scan.id(), List.of(), 0, 0);
+        }
+        List<Long> offsets = scan.offsets().isEmpty()
+                ? LongStream.range(scan.offset(), endOf(scan))
+                        .limit(scan.recordsMax())
+                        .boxed()
+                        .toList()
+                : scan.offsets();
+        var found = offsets.stream()
+                .filter(offset -> offset >= logStart)
+                .map(offset -> scanned(new MessageLocation(scan.partition(), offset), scan.classification()))
+                .toList();
+        return new ShareResult.Scanned("g", scan.id(), found, offsets.get(offsets.size() - 1) + 1, logStart);
+    }
+
+    private StoredShareMessage scanned(MessageLocation at, Classification expressions) {
+        Job job = jobAt(at);
+        return at.toStored()
+                .setKeyHash(job.key() << Integer.SIZE)
+                .setTimestampMillis(1)
+                .setSizeBytes(1)
+                .setLevel(expressions.priority().isEmpty() ? 0 : job.level())
+                .setFairnessKey(expressions.fairnessKey().isEmpty() ? "" : job.tenant())
+                .build();
+    }
+
+    private int endOf(ShareEffect.Scan scan) {
+        return partitions.get(scan.partition().partition()).size();
+    }
+
+    private Job jobAt(MessageLocation at) {
+        return partitions.get(at.partition().partition()).get((int) at.offset());
+    }
+}
