@@ -243,7 +243,7 @@ class WorkQueueTest {
 
     @Test
     void singleDeadLetterIsRedrivenOnceAndOnlyToItsGroup() {
-        create("one", Map.of());
+        create("one", Map.of("fairness.key", "key"));
         send("one", "k", "ann");
         cli("queue consume one -n 1 --reject bounced -g one");
         awaitDeadLetter("one", "one");

@@ -1,10 +1,5 @@
 package io.millrace.coordinator.filter;
 
-import org.jspecify.annotations.Nullable;
-import java.util.LinkedHashSet;
-import dev.cel.parser.Operator;
-import dev.cel.common.types.CelType;
-import dev.cel.compiler.CelCompilerBuilder;
 import com.google.re2j.Pattern;
 import dev.cel.common.CelAbstractSyntaxTree;
 import dev.cel.common.CelIssue;
@@ -14,11 +9,14 @@ import dev.cel.common.CelSourceLocation;
 import dev.cel.common.CelValidationException;
 import dev.cel.common.ast.CelConstant;
 import dev.cel.common.ast.CelExpr;
+import dev.cel.common.types.CelType;
 import dev.cel.common.types.MapType;
 import dev.cel.common.types.SimpleType;
 import dev.cel.compiler.CelCompiler;
+import dev.cel.compiler.CelCompilerBuilder;
 import dev.cel.compiler.CelCompilerFactory;
 import dev.cel.parser.CelStandardMacro;
+import dev.cel.parser.Operator;
 import dev.cel.runtime.CelEvaluationException;
 import dev.cel.runtime.CelRuntime;
 import dev.cel.runtime.CelRuntimeFactory;
@@ -31,10 +29,12 @@ import io.millrace.schema.format.RegularExpressions;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** A validated and type-checked expression, with what {@link FilterScan} needs to compute its cost. Immutable. */
 final class FilterProgram {
@@ -67,7 +67,8 @@ final class FilterProgram {
             .enableTimestampEpoch(true)
             .build();
     private static final CelCompiler VALUE_COMPILER = newCompiler().build();
-    private static final CelCompiler FILTER_COMPILER = newCompiler().setResultType(SimpleType.BOOL).build();
+    private static final CelCompiler FILTER_COMPILER =
+            newCompiler().setResultType(SimpleType.BOOL).build();
     /** {@link FilterScan} supplies the two functions whose cost is the product of their arguments' sizes. */
     private static final CelRuntime RUNTIME = CelRuntimeFactory.standardCelRuntimeBuilder()
             .setOptions(OPTIONS)
@@ -78,7 +79,7 @@ final class FilterProgram {
             .build();
 
     private final Map<String, Pattern> patterns = new HashMap<>();
-    
+
     /** The constant field that is taken from a node, by the id of that node. */
     private final Map<Long, String> selectedFields = new HashMap<>();
 
@@ -107,24 +108,26 @@ final class FilterProgram {
 
     private static CelCompilerBuilder newCompiler() {
         return CelCompilerFactory.standardCelCompilerBuilder()
-            .setOptions(OPTIONS)
-            .setStandardMacros(CelStandardMacro.STANDARD_MACROS)
-            .addVar("key", SimpleType.DYN)
-            .addVar("headers", MapType.create(SimpleType.STRING, SimpleType.DYN))
-            .addVar("timestamp", SimpleType.TIMESTAMP)
-            .addVar("json", SimpleType.DYN);
+                .setOptions(OPTIONS)
+                .setStandardMacros(CelStandardMacro.STANDARD_MACROS)
+                .addVar("key", SimpleType.DYN)
+                .addVar("headers", MapType.create(SimpleType.STRING, SimpleType.DYN))
+                .addVar("timestamp", SimpleType.TIMESTAMP)
+                .addVar("json", SimpleType.DYN);
     }
 
     /** The compiler can require only a single type, which is enough for a filter. */
     private void checkResultType(CelType type, CelAbstractSyntaxTree parsed) {
-        boolean fits = switch (type.kind()) {
-            case DYN, INT, UINT, DOUBLE -> true;
-            case STRING, BOOL -> purpose == Purpose.FAIRNESS_KEY;
-            default -> false;
-        };
+        boolean fits =
+                switch (type.kind()) {
+                    case DYN, INT, UINT, DOUBLE -> true;
+                    case STRING, BOOL -> purpose == Purpose.FAIRNESS_KEY;
+                    default -> false;
+                };
         if (!fits && purpose != Purpose.FILTER) {
             String expected = purpose == Purpose.PRIORITY ? "a number from 0 to 9" : "a string, a number or a bool";
-            throw invalid(parsed.getSource(), parsed.getExpr(), "expected " + expected + " but found '" + type.name() + "'");
+            throw invalid(
+                    parsed.getSource(), parsed.getExpr(), "expected " + expected + " but found '" + type.name() + "'");
         }
     }
 

@@ -94,8 +94,8 @@ public final class FilterScan {
     /** Returns the value of an expression, or null if it fails. Each expression has the whole limit of a record. */
     @SuppressWarnings("Immutable") // The bindings belong to this scan, and are not shared through the runtime.
     @Nullable Object evaluate(FilterProgram program, RecordVariables variables) {
-running = program;
-recordCost = 0;
+        running = program;
+        recordCost = 0;
         if (functions == null) {
             functions = CelLateFunctionBindings.from(
                     CelFunctionBinding.from("contains_string", String.class, String.class, this::contains),

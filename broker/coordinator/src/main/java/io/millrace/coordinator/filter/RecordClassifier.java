@@ -1,8 +1,8 @@
 package io.millrace.coordinator.filter;
 
-import com.google.protobuf.NullValue;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.protobuf.NullValue;
 import io.millrace.coordinator.filter.FilterProgram.Input;
 import io.millrace.coordinator.filter.FilterProgram.Purpose;
 import io.millrace.coordinator.filter.RecordFilter.Result;
@@ -11,7 +11,6 @@ import io.millrace.protocol.record.StoredRecord;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
-
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -58,7 +57,9 @@ public final class RecordClassifier {
             if (program != null) {
                 String signature = signature(program, variables);
                 Optional<T> known = bySignature.get(signature);
-                latest = known != null ? known : Optional.ofNullable(scan.evaluate(program, variables)).flatMap(convert);
+                latest = known != null
+                        ? known
+                        : Optional.ofNullable(scan.evaluate(program, variables)).flatMap(convert);
                 if (known == null && !signature.isEmpty()) {
                     bySignature.put(signature, latest);
                 }
@@ -141,7 +142,10 @@ public final class RecordClassifier {
             }
             if (value instanceof String text && signature.length() + text.length() <= SIGNATURE_LENGTH_MAX) {
                 signature.append(text.length()).append('"').append(text);
-            } else if (value == null || value instanceof Number || value instanceof Boolean || value instanceof NullValue) {
+            } else if (value == null
+                    || value instanceof Number
+                    || value instanceof Boolean
+                    || value instanceof NullValue) {
                 signature.append(value).append(';');
             } else {
                 return "";
@@ -152,7 +156,9 @@ public final class RecordClassifier {
 
     private static Optional<Integer> toLevel(Object value) {
         double number = value instanceof Number it ? it.doubleValue() : -1;
-        return number >= 0 && number <= LEVEL_MAX && number == Math.rint(number) ? Optional.of((int) number) : Optional.empty();
+        return number >= 0 && number <= LEVEL_MAX && number == Math.rint(number)
+                ? Optional.of((int) number)
+                : Optional.empty();
     }
 
     private Optional<String> toKey(Object value) {

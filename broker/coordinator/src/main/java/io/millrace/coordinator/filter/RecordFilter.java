@@ -60,8 +60,8 @@ public final class RecordFilter {
             return ALL;
         }
         checkLength(purpose, expression);
-Source source = new Source(purpose, expression);
-RecordFilter filter = CACHE.get(source);
+        Source source = new Source(purpose, expression);
+        RecordFilter filter = CACHE.get(source);
         if (filter == null) {
             filter = new RecordFilter(new FilterProgram(purpose, expression)); // outside the cache's lock
             cache(source, filter);
@@ -73,7 +73,10 @@ RecordFilter filter = CACHE.get(source);
         synchronized (CACHE) {
             CACHE.put(source, filter);
             while (CACHE.size() > CACHE_SIZE_MAX
-                    || CACHE.keySet().stream().mapToInt(it -> it.expression().length()).sum() > CACHE_CHARACTERS_MAX) {
+                    || CACHE.keySet().stream()
+                                    .mapToInt(it -> it.expression().length())
+                                    .sum()
+                            > CACHE_CHARACTERS_MAX) {
                 CACHE.remove(CACHE.keySet().iterator().next());
             }
         }

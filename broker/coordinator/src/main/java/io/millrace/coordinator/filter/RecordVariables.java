@@ -1,6 +1,5 @@
 package io.millrace.coordinator.filter;
 
-import java.util.Set;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
@@ -23,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -138,10 +138,10 @@ final class RecordVariables implements CelVariableResolver {
                 Map<String, Object> fields = new LinkedHashMap<>();
                 while (parser.nextValue() != JsonToken.END_OBJECT) {
                     if (wanted == null || wanted.contains(parser.currentName())) {
-fields.put(parser.currentName(), read(parser, null));
-} else {
-parser.skipChildren();
-}
+                        fields.put(parser.currentName(), read(parser, null));
+                    } else {
+                        parser.skipChildren();
+                    }
                 }
                 yield fields;
             }

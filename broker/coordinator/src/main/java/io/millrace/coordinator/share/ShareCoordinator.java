@@ -64,8 +64,7 @@ public final class ShareCoordinator
             ControllerClient controller,
             BackgroundAccess access) {
         TopicResolver topics = new TopicResolver(metadata);
-        scanner.complete(new ShareScanner(
-                topics, reader, schemas, access, counter));
+        scanner.complete(new ShareScanner(topics, reader, schemas, access, counter));
         deadLetters.complete(new DeadLetterWriter(
                 topics,
                 new DeadLetterTopics(metadata, controller),

@@ -1,6 +1,5 @@
 package io.millrace.coordinator.share;
 
-import io.millrace.coordinator.schema.SchemaLookup;
 import static io.millrace.coordinator.share.state.ShareMessages.command;
 
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -12,6 +11,7 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
+import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiException;
@@ -229,6 +229,10 @@ public final class ShareCoordinatorClient {
         ShareSettings.validate(changes, reset).ifPresent(error -> {
             throw error.asException();
         });
-        var unused = new RecordClassifier(changes.getOrDefault(ShareSettings.FILTER, ""), changes.getOrDefault(ShareSettings.PRIORITY, ""), changes.getOrDefault(ShareSettings.FAIRNESS_KEY, ""), SchemaLookup.none());
+        var unused = new RecordClassifier(
+                changes.getOrDefault(ShareSettings.FILTER, ""),
+                changes.getOrDefault(ShareSettings.PRIORITY, ""),
+                changes.getOrDefault(ShareSettings.FAIRNESS_KEY, ""),
+                SchemaLookup.none());
     }
 }

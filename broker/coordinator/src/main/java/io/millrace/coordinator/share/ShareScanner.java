@@ -1,16 +1,15 @@
 package io.millrace.coordinator.share;
 
-import io.millrace.coordinator.share.state.ShareEffect.Outcome;
-import io.millrace.coordinator.share.state.Classification;
-import java.util.function.Function;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordClassifier;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaResolver;
+import io.millrace.coordinator.share.state.Classification;
 import io.millrace.coordinator.share.state.MessageLocation;
 import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.coordinator.share.state.ShareResult;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
@@ -34,6 +33,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.ObjLongConsumer;
 import net.jpountz.xxhash.XXHash64;
 import net.jpountz.xxhash.XXHashFactory;
@@ -110,29 +110,33 @@ public final class ShareScanner {
             ShareEffect.Scan scan, TopicMetadata topic, long offset, int recordsMax, int readsMax) {
         record Step(ShareResult.Scanned scanned, boolean mayContinue) {}
         // While the records wait for their schemas, they keep their batches in memory.
-        Function<ReadResult, CompletionStage<Step>> evaluate = read -> schemas.run(
-                access.payer(scan.runAs()), () -> READ_BYTES + read.heapBytes(), lookup -> {
+        Function<ReadResult, CompletionStage<Step>> evaluate =
+                read -> schemas.run(access.payer(scan.runAs()), () -> READ_BYTES + read.heapBytes(), lookup -> {
                     ShareResult.Scanned scanned = select(scan, topic, read, lookup);
                     // A read that has reached its cost limit ends the scan.
-                    return new Step(scanned, scanned.nextOffset() == read.nextOffset() && read.nextOffset() < read.endOffset());
+                    return new Step(
+                            scanned, scanned.nextOffset() == read.nextOffset() && read.nextOffset() < read.endOffset());
                 });
         PartitionReader source = reader.as(access.payer(scan.runAs())).withIsolation(scan.readCommitted());
         long waitMillis = offset == scan.offset() ? scan.waitMillis() : 0;
-        long[] wanted = scan.offsets().stream().mapToLong(it -> it).filter(it -> it >= offset).toArray();
+        long[] wanted = scan.offsets().stream()
+                .mapToLong(it -> it)
+                .filter(it -> it >= offset)
+                .toArray();
         var started = wanted.length == 0
                 ? source.scan(scan.partition(), offset, recordsMax, READ_BYTES, waitMillis, evaluate)
                 : source.scanAt(scan.partition(), wanted, READ_BYTES, evaluate);
-        return started.thenCompose(step -> step)
-                .thenCompose(step -> {
-                    ShareResult.Scanned first = step.scanned();
-                    int count = first.messages().size();
-                    boolean hasEnough = wanted.length == 0 ? 2 * count > recordsMax : first.nextOffset() > wanted[wanted.length - 1];
-                    if (readsMax == 1 || count == 0 || hasEnough || !step.mayContinue()) {
-                        return CompletableFuture.completedFuture(first);
-                    }
-                    return readFrom(scan, topic, first.nextOffset(), recordsMax - count, readsMax - 1)
-                            .handle((rest, thrown) -> thrown == null ? join(first, rest) : first);
-                });
+        return started.thenCompose(step -> step).thenCompose(step -> {
+            ShareResult.Scanned first = step.scanned();
+            int count = first.messages().size();
+            boolean hasEnough =
+                    wanted.length == 0 ? 2 * count > recordsMax : first.nextOffset() > wanted[wanted.length - 1];
+            if (readsMax == 1 || count == 0 || hasEnough || !step.mayContinue()) {
+                return CompletableFuture.completedFuture(first);
+            }
+            return readFrom(scan, topic, first.nextOffset(), recordsMax - count, readsMax - 1)
+                    .handle((rest, thrown) -> thrown == null ? join(first, rest) : first);
+        });
     }
 
     /** Drops the rest if retention has advanced, so that the next scan counts the lost records. */
@@ -169,7 +173,7 @@ public final class ShareScanner {
     private ShareResult.Scanned select(
             ShareEffect.Scan scan, TopicMetadata topic, ReadResult read, SchemaLookup lookup) {
         Classification by = scan.classification();
-var classifier = new RecordClassifier(scan.filter(), by.priority(), by.fairnessKey(), lookup);
+        var classifier = new RecordClassifier(scan.filter(), by.priority(), by.fairnessKey(), lookup);
         List<StoredShareMessage> messages = new ArrayList<>();
         long next = read.nextOffset();
         long selectedBytes = 0;
@@ -226,18 +230,26 @@ var classifier = new RecordClassifier(scan.filter(), by.priority(), by.fairnessK
     }
 
     /** Returns what a group tracks about a single record. It evaluates expressions, within {@link SchemaResolver#run}. */
-    public static StoredShareMessage describe(MessageLocation location, TopicMetadata topic, StoredRecord record, Classification by, SchemaLookup lookup) {
+    public static StoredShareMessage describe(
+            MessageLocation location,
+            TopicMetadata topic,
+            StoredRecord record,
+            Classification by,
+            SchemaLookup lookup) {
         var classifier = new RecordClassifier("", by.priority(), by.fairnessKey(), lookup);
         classifier.test(asDelivered(location, record));
         return describe(location, topic, record, classifier).build();
     }
 
-    private static StoredShareMessage.Builder describe(MessageLocation location, TopicMetadata topic, StoredRecord record, RecordClassifier classifier) {
+    private static StoredShareMessage.Builder describe(
+            MessageLocation location, TopicMetadata topic, StoredRecord record, RecordClassifier classifier) {
         int size = InternalProducer.sizeOf(record) + headerOverheadBytes(record);
         return location.toStored()
                 .setKeyHash(hash(topic, record.key()))
                 .setTimestampMillis(record.timestampMillis())
-                .setSizeBytes(size).setLevel(classifier.level.value()).setFairnessKey(classifier.fairnessKey.value());
+                .setSizeBytes(size)
+                .setLevel(classifier.level.value())
+                .setFairnessKey(classifier.fairnessKey.value());
     }
 
     private static int headerOverheadBytes(StoredRecord record) {

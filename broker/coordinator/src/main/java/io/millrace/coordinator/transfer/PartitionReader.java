@@ -138,8 +138,10 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
      * @param offsets in ascending order, and not empty
      * @param then applied to the result on the reader's threads
      */
-    public <T> CompletionStage<T> scanAt(PartitionKey partition, long[] offsets, int bytesMax, Function<ReadResult, T> then) {
-        return pool.submit(0, () -> fetch(partition, new Selection(offsets[0], offsets, offsets.length, bytesMax), 0, then));
+    public <T> CompletionStage<T> scanAt(
+            PartitionKey partition, long[] offsets, int bytesMax, Function<ReadResult, T> then) {
+        return pool.submit(
+                0, () -> fetch(partition, new Selection(offsets[0], offsets, offsets.length, bytesMax), 0, then));
     }
 
     /**
@@ -202,8 +204,13 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                 .<CompletionStage<T>>handle((reply, thrown) -> {
                     if (thrown == null) {
                         PartitionReply.Fetched fetched = (PartitionReply.Fetched) reply;
-                        // The charge ends before the next fetch does. Otherwise, a long read would fill the pool by itself.
-                        return pool.submit(fetched.batches().sizeBytes(), () -> CompletableFuture.completedFuture(decode(partition, selection, fetched, then))).thenCompose(rest -> rest);
+                        // The charge ends before the next fetch does. Otherwise, a long read would fill the pool by
+                        // itself.
+                        return pool.submit(
+                                        fetched.batches().sizeBytes(),
+                                        () -> CompletableFuture.completedFuture(
+                                                decode(partition, selection, fetched, then)))
+                                .thenCompose(rest -> rest);
                     } else if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof PartitionError.OffsetOutOfRange range
                             && from < range.earliest()) {
@@ -299,7 +306,9 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
             if (wanted != null) {
                 long last = next;
                 int count = 0;
-                for (int i = indexFrom(wanted, next); i < wanted.length && wanted[i] - last <= 1 + GAP_BYTES_MAX / recordBytes; i++) {
+                for (int i = indexFrom(wanted, next);
+                        i < wanted.length && wanted[i] - last <= 1 + GAP_BYTES_MAX / recordBytes;
+                        i++) {
                     last = wanted[i];
                     count++;
                 }
@@ -333,10 +342,10 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                     return false;
                 }
                 next = Math.max(next, batch.nextOffset());
-fetchedBytes += batch.sizeInBytes();
-recordBytes = 1 + batch.sizeInBytes() / Math.max(1, batch.nextOffset() - batch.baseOffset());
-}
-return sizesAreKnown || fetchedBytes < SCAN_FETCHED_BYTES_MAX;
+                fetchedBytes += batch.sizeInBytes();
+                recordBytes = 1 + batch.sizeInBytes() / Math.max(1, batch.nextOffset() - batch.baseOffset());
+            }
+            return sizesAreKnown || fetchedBytes < SCAN_FETCHED_BYTES_MAX;
         }
 
         private boolean add(RecordCursor cursor, BatchStamp stamp) {
@@ -348,7 +357,7 @@ return sizesAreKnown || fetchedBytes < SCAN_FETCHED_BYTES_MAX;
                 }
                 bytes += cursor.sizeInBytes();
                 bytes += sizesAreKnown ? 0 : RecordLimits.headerOverheadBytes(cursor.headerCount());
-if (records.size() >= recordsMax || (bytes > bytesMax && !records.isEmpty())) {
+                if (records.size() >= recordsMax || (bytes > bytesMax && !records.isEmpty())) {
                     next = offset;
                     return false;
                 }

@@ -24,11 +24,24 @@ class RecordClassifierTest {
     }
 
     private static StoredRecord record(String json, Header... headers) {
-        return new StoredRecord(0, json.length(), Bytes.utf8(json), Bytes.utf8(json.replace('\'', '"')), List.of(headers));
+        return new StoredRecord(
+                0, json.length(), Bytes.utf8(json), Bytes.utf8(json.replace('\'', '"')), List.of(headers));
     }
 
     @ParameterizedTest
-    @CsvSource({"9,9,0", "3u,3,0", "4.0,4,0", "0,0,0", "10,0,1", "-1,0,1", "4.5,0,1", "0.0/0.0,0,1", "json.none,0,1", "json.text,0,1", "json.absent,0,1"})
+    @CsvSource({
+        "9,9,0",
+        "3u,3,0",
+        "4.0,4,0",
+        "0,0,0",
+        "10,0,1",
+        "-1,0,1",
+        "4.5,0,1",
+        "0.0/0.0,0,1",
+        "json.none,0,1",
+        "json.text,0,1",
+        "json.absent,0,1"
+    })
     void onlyWholeNumbersUpToNineAreLevelsAndNoRecordIsDropped(String priority, int level, int failures) {
         var classifier = classifier("", priority, "");
 
@@ -68,13 +81,44 @@ class RecordClassifierTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"json.a", ".json.a", "json['a']", "json.a.b", "json.a + json.b", "has(json.a)", "'a' in json", "json[json.b]",
-        "size(json)", "json.a == null", "type(json.a) == int", "json.exists(it, it == 'b')", "json.a.all(json, json.b == 1)",
-        "[1].exists(it, json.b == it)", "headers.h == '1' ? 9 : 0", "has(headers.h) ? headers['h'] : json.a", "size(headers)", "size(key)", "string(timestamp)"})
+    @ValueSource(
+            strings = {
+                "json.a",
+                ".json.a",
+                "json['a']",
+                "json.a.b",
+                "json.a + json.b",
+                "has(json.a)",
+                "'a' in json",
+                "json[json.b]",
+                "size(json)",
+                "json.a == null",
+                "type(json.a) == int",
+                "json.exists(it, it == 'b')",
+                "json.a.all(json, json.b == 1)",
+                "[1].exists(it, json.b == it)",
+                "headers.h == '1' ? 9 : 0",
+                "has(headers.h) ? headers['h'] : json.a",
+                "size(headers)",
+                "size(key)",
+                "string(timestamp)"
+            })
     void memoizedResultsEqualThePlainEvaluation(String expression) {
-        List<String> values = new ArrayList<>(List.of("{'a':1,'a':2}", "{'a':1} 2", "{'a':1,'c':[1,}", "{'a':1,'c':'\\x'}", "{'a':1,'c':'\n'}", "{'a':1,'c':01}", "{'a':1", "", "{}",
-                "{'a':1,'c':" + "[".repeat(64) + "]".repeat(64) + "}", "{'c':{'a':1}}", "{'a':'aa','b':''}"));
-        for (String a : List.of("1", "1.0", "'1'", "'a'", "null", "'null'", "true", "['a']", "[{'b':1}]", "{'b':1}", "{'b':2}")) {
+        List<String> values = new ArrayList<>(List.of(
+                "{'a':1,'a':2}",
+                "{'a':1} 2",
+                "{'a':1,'c':[1,}",
+                "{'a':1,'c':'\\x'}",
+                "{'a':1,'c':'\n'}",
+                "{'a':1,'c':01}",
+                "{'a':1",
+                "",
+                "{}",
+                "{'a':1,'c':" + "[".repeat(64) + "]".repeat(64) + "}",
+                "{'c':{'a':1}}",
+                "{'a':'aa','b':''}"));
+        for (String a : List.of(
+                "1", "1.0", "'1'", "'a'", "null", "'null'", "true", "['a']", "[{'b':1}]", "{'b':1}", "{'b':2}")) {
             values.addAll(List.of(a, "{'a':" + a + "}", "{'b':" + a + ",'a':'a'}", "{'c':[{}],'a':" + a + ",'b':1}"));
         }
         var memoized = classifier("", "", expression);
@@ -112,8 +156,14 @@ class RecordClassifierTest {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = ';', value = {"priority; 1 +; column 4", "priority; key == null; column 5: expected a number", "fairness.key; jsn.a; column 1: undeclared",
-        "fairness.key; headers; column 1: expected a string"})
+    @CsvSource(
+            delimiter = ';',
+            value = {
+                "priority; 1 +; column 4",
+                "priority; key == null; column 5: expected a number",
+                "fairness.key; jsn.a; column 1: undeclared",
+                "fairness.key; headers; column 1: expected a string"
+            })
     void invalidSettingIsRefusedWithItsNameAndPosition(String setting, String expression, String problem) {
         RecordFilter.compile("key == null"); // The cache must not confuse the settings.
 

@@ -1,10 +1,11 @@
 package io.millrace.node.routing;
 
 import akka.actor.typed.Behavior;
-import io.millrace.partition.replica.api.PartitionReply;
-import java.util.function.Function;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.node.error.ApiException;
+import io.millrace.partition.replica.api.PartitionReply;
+import java.util.function.Function;
+
 /** A router for tests, which responds with the result of a function, or fails with its ApiException. */
 public final class StubRouter {
     private StubRouter() {}

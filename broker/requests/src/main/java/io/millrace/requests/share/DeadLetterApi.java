@@ -1,7 +1,5 @@
 package io.millrace.requests.share;
 
-import io.millrace.coordinator.transfer.InternalProducer;
-import io.millrace.coordinator.share.state.ShareSettings;
 import static io.millrace.coordinator.share.state.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
@@ -12,6 +10,8 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.ShareScanner;
+import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
@@ -193,11 +193,19 @@ public final class DeadLetterApi {
                             "is not a dead letter of this group; see `millrace dlq list`");
                     return backend.coordinators(caller)
                             .describe(group, deadline)
-                            .thenApply(described -> ShareSettings.of(described.getSettingsMap()).classification())
-                            .thenComposeAsync(by -> backend.schemas().run(access.owner(caller), () -> InternalProducer.sizeOf(record),
-                                    lookup -> ShareScanner.describe(location.orElseThrow(), topic, record, by, lookup)), backend.executor());
+                            .thenApply(described ->
+                                    ShareSettings.of(described.getSettingsMap()).classification())
+                            .thenComposeAsync(
+                                    by -> backend.schemas()
+                                            .run(
+                                                    access.owner(caller),
+                                                    () -> InternalProducer.sizeOf(record),
+                                                    lookup -> ShareScanner.describe(
+                                                            location.orElseThrow(), topic, record, by, lookup)),
+                                    backend.executor());
                 })
-                .thenCompose(message -> backend.coordinators(caller).send(command(group).setRedriveOne(message), deadline))
+                .thenCompose(message ->
+                        backend.coordinators(caller).send(command(group).setRedriveOne(message), deadline))
                 .thenApply(done -> RedriveDeadLetterResponse.getDefaultInstance());
     }
 
