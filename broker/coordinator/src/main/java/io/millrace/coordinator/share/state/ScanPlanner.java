@@ -187,8 +187,10 @@ final class ScanPlanner {
     }
 
     void removeDeleted(LongPredicate isDeleted) {
-        state.cursors.values().stream()
-                .flatMap(cursor -> Stream.of(cursor.getTopicId(), cursor.getDeadLetterTopicId()))
+        Stream<Long> ofCursors = state.cursors.values().stream()
+                .flatMap(cursor -> Stream.of(cursor.getTopicId(), cursor.getDeadLetterTopicId()));
+        // An interrupted restore leaves lanes without cursors.
+        Stream.concat(ofCursors, state.lanes.partitions().stream().map(PartitionKey::topicId))
                 .filter(id -> id != 0 && isDeleted.test(id))
                 .distinct()
                 .toList()

@@ -272,7 +272,10 @@ final class ShareGroup {
 
     /** Starts the effects and ends the waits that the latest event has made possible. */
     void advance() {
-        boolean unused = state.cursors.isEmpty() && state.messages.isEmpty() && members.isEmpty();
+        boolean unused = state.cursors.isEmpty()
+                && state.messages.isEmpty()
+                && state.lanes.laneCount() == 0
+                && members.isEmpty();
         if (unused != (state.header.getUnusedSinceMillis() != 0)) {
             state.write(state.header.toBuilder().setUnusedSinceMillis(unused ? Math.max(1, context.nowMillis) : 0));
         }
