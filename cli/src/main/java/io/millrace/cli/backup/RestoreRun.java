@@ -265,6 +265,7 @@ final class RestoreRun {
                         entry.getOffsets().getOffsetsList().stream().map(it -> it.getTopic()),
                         entry.getShareGroup().getCursorsList().stream().map(it -> it.getTopic()),
                         entry.getShareGroup().getMessagesList().stream().map(it -> it.getTopic()),
+                        entry.getShareGroup().getLanesList().stream().map(it -> it.getTopic()),
                         Stream.of(
                                 entry.getRoute().getSourceTopic(),
                                 entry.getRoute().getTargetTopic()),

@@ -18,14 +18,14 @@ import java.util.function.Consumer;
  * @param security whether users, ACLs and quotas are restored
  */
 record StateFilter(Map<TopicPartition, Long> ends, boolean allTopics, boolean security, Consumer<String> warnings) {
-    /** Returns empty if nothing of the entry is restored. */
+    /** Returns empty if nothing of the entry is restored. Lanes become an ordinary part of their share group. */
     Optional<StateEntry> apply(StateEntry entry) {
         StateEntry.Builder result = StateEntry.newBuilder();
         return switch (entry.getTypeCase()) {
             case OFFSETS ->
                 offsets(entry.getOffsets()).map(it -> result.setOffsets(it).build());
-            case SHARE_GROUP ->
-                shareGroup(entry.getShareGroup())
+            case SHARE_GROUP, SHARE_LANES ->
+                shareGroup(entry.hasShareLanes() ? entry.getShareLanes() : entry.getShareGroup())
                         .map(it -> result.setShareGroup(it).build());
             case ROUTE -> route(entry.getRoute()).map(it -> result.setRoute(it).build());
             case SCHEDULED ->
@@ -48,7 +48,7 @@ record StateFilter(Map<TopicPartition, Long> ends, boolean allTopics, boolean se
     }
 
     private Optional<ShareGroupBackup.Builder> shareGroup(ShareGroupBackup saved) {
-        var kept = saved.toBuilder().clearCursors().clearMessages();
+        var kept = saved.toBuilder().clearCursors().clearMessages().clearLanes();
         for (var cursor : saved.getCursorsList()) {
             String topic = cursor.getTopic();
             long end = cursor.getPartition() < 0 ? deadLetterEnd(topic) : end(topic, cursor.getPartition());
@@ -71,7 +71,12 @@ record StateFilter(Map<TopicPartition, Long> ends, boolean allTopics, boolean se
                         ? it.getDeadLetterOffset() < deadLetterEnd(it.getTopic())
                         : it.getOffset() < end(it.getTopic(), it.getPartition()))
                 .forEach(kept::addMessages);
-        return allTopics || kept.getCursorsCount() + kept.getMessagesCount() > 0 ? Optional.of(kept) : Optional.empty();
+        saved.getLanesList().stream()
+                .map(it -> it.toBuilder().setEndOffset(end(it.getTopic(), it.getPartition())))
+                .filter(it -> it.getEndOffset() > 0)
+                .forEach(kept::addLanes);
+        int parts = kept.getCursorsCount() + kept.getMessagesCount() + kept.getLanesCount();
+        return allTopics || parts > 0 ? Optional.of(kept) : Optional.empty();
     }
 
     private Optional<Route.Builder> route(Route saved) {

@@ -22,6 +22,7 @@ import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.v1.ScheduledState;
 import io.millrace.protocol.v1.StateEntry;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -40,11 +41,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -318,6 +321,57 @@ class BackupTest {
                     .extracting(it -> it.record().offset() + "/" + it.deliveryCount())
                     .containsExactly("0/1", "1504/1");
         }
+    }
+
+    @Test
+    void queueKeepsItsLanesLevelsAndFairnessKeys() {
+        from.admin().createTopic("tenants", 1, 1, Map.of("retention.ms", "unlimited"));
+        from.queueAdmin()
+                .alterGroup(
+                        "fair",
+                        Map.of(
+                                "priority",
+                                "key == 'urgent' ? 9 : 0",
+                                "priority.strict",
+                                "true",
+                                "fairness.key",
+                                "key"));
+        send(
+                from,
+                LongStream.range(0, 25_000)
+                        .mapToObj(i -> record("tenants", "noisy").withTimestamp(i))
+                        .toArray(ProducerRecord[]::new));
+        send(from, record("tenants", "quiet"), record("tenants", "urgent"), record("tenants", "urgent"));
+        try (var queue = from.queue("fair", "tenants")) {
+            Await.until(
+                            "the group has scanned its backlog",
+                            () -> receive(queue),
+                            it -> it.record().offset() == 25_001)
+                    .ack()
+                    .join();
+            create();
+        }
+        List<StateEntry> entries = new ArrayList<>();
+        snapshot(Duration.ofSeconds(30), entries::add);
+        assertThat(entries).anyMatch(StateEntry::hasShareLanes);
+
+        restore(0, "--topic tenants --until 1970-01-01T00:00:23.999Z --allow-partial-transactions");
+        assertThat(to.queueAdmin().describeGroup("fair").partitions().get(0).backlog())
+                .isEqualTo(24_000);
+        to.admin().deleteTopic("tenants");
+        restore(0, "--topic tenants");
+
+        List<Long> offsets = new ArrayList<>();
+        try (var queue = to.queue("fair", "tenants")) {
+            offsets.add(receive(queue).record().offset());
+            while (offsets.size() < 25_002) {
+                List<QueueMessage> messages = queue.receive(500, Duration.ofMinutes(1));
+                messages.forEach(it -> offsets.add(it.record().offset()));
+                messages.stream().map(QueueMessage::ack).toList().forEach(CompletableFuture::join);
+            }
+        }
+        assertThat(offsets.subList(0, 501)).startsWith(25_002L).contains(25_000L);
+        assertThat(Set.copyOf(offsets)).hasSize(25_002).doesNotContain(25_001L);
     }
 
     @Test

@@ -3,19 +3,28 @@ package io.millrace.requests.share;
 import static io.millrace.coordinator.share.state.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.filter.RecordClassifier;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.SharePortableState;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredLaneChunk;
+import io.millrace.coordinator.format.StoredLanes;
 import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.lane.OffsetRuns;
+import io.millrace.coordinator.share.state.Classification;
 import io.millrace.coordinator.share.state.ShareBackups;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.coordinator.share.state.ShareStateMachine;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.RequestError;
 import io.millrace.protocol.TopicName;
@@ -25,6 +34,7 @@ import io.millrace.protocol.v1.ImportStateResponse;
 import io.millrace.protocol.v1.ShareGroupBackup;
 import io.millrace.requests.group.GroupRequestValidator;
 import io.millrace.requests.request.RequestContext;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
@@ -41,6 +51,7 @@ import java.util.stream.LongStream;
 public final class ShareBackupApi {
     private static final int REDRIVE_PARTITION = -1;
     private static final int FAILURE_LENGTH_MAX = 1_024;
+    private static final int CHUNK_BYTES_MAX = 16 << 10;
 
     private final ShareBackend backend;
 
@@ -49,7 +60,7 @@ public final class ShareBackupApi {
     }
 
     /**
-     * Returns a group's settings and cursors, and one page of its unfinished messages. Fails with
+     * Returns a group's settings and cursors, and one page of its lanes or unfinished messages. Fails with
      * {@code UNKNOWN_GROUP}, or with {@code COORDINATOR_UNAVAILABLE} while one of its topics is being created or
      * deleted.
      */
@@ -58,7 +69,10 @@ public final class ShareBackupApi {
         String group = request.getGroup();
         return backend.access().asSuperUser(caller, "export-share-group", Map.of("group", group), () -> {
             GroupRequestValidator.checkName("group", group);
-            var export = ShareCommand.Export.newBuilder().setAfterSequence(request.getAfter());
+            var export = ShareCommand.Export.newBuilder()
+                    .setAfterSequence(request.getAfter())
+                    .setWithLanes(request.getWithLanes())
+                    .setSnapshotId(request.getSnapshotId());
             return backend.coordinators(caller)
                     .send(command(group).setExportState(export), backend.deadline(caller))
                     .thenApply(ShareReply::getExported)
@@ -67,6 +81,7 @@ public final class ShareBackupApi {
                                     .setState(toProto(page.getState()).setGroup(group))
                                     .setPageEnd(page.getPageEnd())
                                     .setGroupEnd(page.getGroupEnd())
+                                    .setSnapshotId(page.getSnapshotId())
                                     .build(),
                             backend.executor());
         });
@@ -88,12 +103,23 @@ public final class ShareBackupApi {
             var state = SharePortableState.newBuilder().putAllSettings(request.getSettingsMap());
             request.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
             request.getMessagesList().forEach(message -> state.addMessages(message(message)));
+            try {
+                addLanes(request, state);
+                // A record that fails this check would damage the group in the next replay.
+                var lanes = StoredLanes.newBuilder().addAllChunks(state.getLanesList());
+                ShareStateMachine.validate(
+                        StoredShareRecord.newBuilder().setLanes(lanes).build());
+            } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
+                throw new RequestError.InvalidRequest("lanes", String.valueOf(e.getMessage())).asException();
+            }
             backend.requireFeatureLevel(request.getSettingsMap());
             ShareCoordinatorClient.validate(request.getSettingsMap(), List.of());
             return backend.coordinators()
                     .as(Owner.NONE) // the super user must not become the owner of the restored group
                     .sendOrCreate(command(group).setImportState(state), backend.deadline(caller))
-                    .thenApply(ShareReply::getImported);
+                    .thenApply(reply -> reply.getImported().toBuilder()
+                            .setSupportsLanes(true)
+                            .build());
         });
     }
 
@@ -118,6 +144,8 @@ public final class ShareBackupApi {
                     .setKeyHash(message.getKeyHash())
                     .setTimestampMillis(message.getTimestampMillis())
                     .setSizeBytes(message.getSizeBytes())
+                    .setLevel(message.getLevel())
+                    .setFairnessKey(message.getFairnessKey())
                     .setDeliveries(delivery.getCount())
                     .setRetryAtMillis(delivery.getRetryAtMillis());
             if (delivery.getStatus() == Status.FAILED) {
@@ -127,7 +155,51 @@ public final class ShareBackupApi {
                 added.setDeadLetterOffset(message.getDeadLetterOffset());
             }
         }
+        for (StoredLaneChunk chunk : state.getLanesList()) {
+            backup.addLanesBuilder()
+                    .setTopic(nameOf(chunk.getTopicId()))
+                    .setPartition(chunk.getPartition())
+                    .setContent(
+                            chunk.toBuilder().clearId().clearTopicId().build().toByteString());
+        }
         return backup;
+    }
+
+    private void addLanes(ShareGroupBackup request, SharePortableState.Builder state)
+            throws InvalidProtocolBufferException {
+        if (request.getLanesCount() == 0) {
+            return;
+        }
+        int level = backend.topics().metadata().featureLevel();
+        check(level >= FeatureRange.LANES, "lanes", FeatureRange.needsLevel("this backlog", FeatureRange.LANES, level));
+        check(request.getCursorsCount() == 0, "lanes", "must be sent before the request with the cursors");
+        var sizes = request.getLanesList().stream()
+                .mapToInt(it -> it.getContent().size())
+                .summaryStatistics();
+        check(
+                sizes.getCount() <= ShareBackups.MESSAGES_MAX
+                        && sizes.getMax() <= CHUNK_BYTES_MAX
+                        && sizes.getSum() <= 2L * ShareBackups.LANE_PAGE_BYTES,
+                "lanes",
+                "must have at most 1000 chunks, with 16 KiB each and 256 KiB in total");
+        for (ShareGroupBackup.LaneChunk saved : request.getLanesList()) {
+            StoredLaneChunk chunk = StoredLaneChunk.parseFrom(saved.getContent());
+            checkClass(chunk.getLevel(), chunk.getFairnessKey());
+            long end = saved.hasEndOffset() ? saved.getEndOffset() : Long.MAX_VALUE;
+            OffsetRuns offsets = OffsetRuns.decode(chunk.getOffsets()).between(0, end);
+            if (offsets.count() > 0) {
+                state.addLanes(chunk.toBuilder()
+                        .setTopicId(idOf(saved.getTopic(), saved.getPartition()))
+                        .setPartition(saved.getPartition())
+                        .setOffsets(offsets.encode()));
+            }
+        }
+    }
+
+    private static void checkClass(int level, String fairnessKey) {
+        check(level >= 0 && level < Classification.LEVELS, "level", "must be between 0 and 9");
+        int bytes = fairnessKey.getBytes(StandardCharsets.UTF_8).length;
+        check(bytes <= RecordClassifier.KEY_BYTES_MAX, "fairness_key", "must have at most 64 bytes");
     }
 
     private String nameOf(long topicId) {
@@ -172,6 +244,7 @@ public final class ShareBackupApi {
                 message.getFailure().length() <= FAILURE_LENGTH_MAX,
                 "failure",
                 "must have at most " + FAILURE_LENGTH_MAX + " characters");
+        checkClass(message.getLevel(), message.getFairnessKey());
         Status unlessFailed = message.getRetryAtMillis() > 0 ? Status.DELAYED : Status.AVAILABLE;
         return StoredShareMessage.newBuilder()
                 .setTopicId(idOf(message.getTopic(), message.getPartition()))
@@ -182,6 +255,8 @@ public final class ShareBackupApi {
                 .setKeyHash(message.getKeyHash())
                 .setTimestampMillis(message.getTimestampMillis())
                 .setSizeBytes(message.getSizeBytes())
+                .setLevel(message.getLevel())
+                .setFairnessKey(message.getFairnessKey())
                 .setDelivery(StoredDelivery.newBuilder()
                         .setStatus(message.hasFailure() ? Status.FAILED : unlessFailed)
                         .setCount(message.getDeliveries())

@@ -9,10 +9,17 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredLaneChunk;
+import io.millrace.coordinator.format.StoredLanes;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareMessages;
+import io.millrace.coordinator.share.lane.Lane;
+import io.millrace.coordinator.share.lane.OffsetRuns;
 import io.millrace.node.error.RequestError;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ImportStateResponse;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,18 +27,49 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The export and import of a share group's state, in pages. {@code backup.proto} describes how they are combined. */
+/**
+ * The export and import of the state of one coordinator's groups, in pages. {@code backup.proto} describes how they are
+ * combined. Not thread-safe.
+ *
+ * <p>Messages move between lanes and into the window, so pages of the live state could miss or repeat them. A group
+ * with lanes is therefore exported from a snapshot, which exists only in memory.
+ */
 public final class ShareBackups {
+    /** The limit of a page, which also applies to lane chunks. */
     public static final int MESSAGES_MAX = 1_000;
 
-    private ShareBackups() {}
+    /** A page ends with the chunk that reaches this size. */
+    public static final int LANE_PAGE_BYTES = 128 << 10;
 
-    static ShareReply export(ShareGroupState state, ShareCommand.Export request) {
+    private static final int SNAPSHOTS_MAX = 2;
+    private static final long SNAPSHOT_MILLIS = 300_000;
+
+    private record Snapshot(
+            String group, long untilMillis, List<StoredLaneChunk> lanes, List<TrackedMessage> messages) {}
+
+    private final ShareContext context;
+    private final int brokerId;
+
+    /** By id, oldest first. */
+    private final Map<String, Snapshot> snapshots = new LinkedHashMap<>();
+
+    ShareBackups(ShareContext context, int brokerId) {
+        this.context = context;
+        this.brokerId = brokerId;
+    }
+
+    ShareReply export(ShareGroupState state, ShareCommand.Export request) {
         long after = request.getAfterSequence();
+        var page = SharePortableState.newBuilder().putAllSettings(state.header.getOverridesMap());
+        if (!request.getSnapshotId().isEmpty()) {
+            return exportSnapshot(state.name, request.getSnapshotId(), after, page);
+        } else if (after == 0 && request.getWithLanes() && state.lanes.laneCount() > 0) {
+            return exportSnapshot(state.name, takeSnapshot(state), 0, page.addAllCursors(state.cursors.values()));
+        }
+        // Each unfinished message below the lanes is tracked, and stays so. The restored group scans the rest again.
+        state.cursors.forEach((key, cursor) ->
+                page.addCursors(cursor.toBuilder().setPosition(state.lanes.startOffset(key, cursor.getPosition()))));
         var exported = ShareReply.Exported.newBuilder().setPageEnd(after).setGroupEnd(state.lastSequence());
-        var page = SharePortableState.newBuilder()
-                .putAllSettings(state.header.getOverridesMap())
-                .addAllCursors(state.cursors.values());
         state.messages.stream()
                 .dropWhile(message -> message.sequence() <= after)
                 .limit(MESSAGES_MAX)
@@ -40,6 +78,59 @@ public final class ShareBackups {
                     exported.setPageEnd(message.sequence());
                 });
         return reply().setExported(exported.setState(page)).build();
+    }
+
+    private String takeSnapshot(ShareGroupState state) {
+        if (snapshots.size() >= SNAPSHOTS_MAX) {
+            snapshots.remove(snapshots.keySet().iterator().next());
+        }
+        List<TrackedMessage> messages = new ArrayList<>();
+        for (TrackedMessage message : state.messages) {
+            TrackedMessage copy = new TrackedMessage(message.stored);
+            copy.delivery = message.delivery;
+            messages.add(copy);
+        }
+        var lanes = state.lanes.chunks().stream().map(Lane.Chunk::toStored).toList();
+        // The id must differ from those of earlier coordinators too.
+        String id = brokerId + "/" + context.nowMillis + "/" + ++context.lastEffectId;
+        snapshots.put(id, new Snapshot(state.name, context.nowMillis + SNAPSHOT_MILLIS, lanes, messages));
+        return id;
+    }
+
+    /** Numbers the chunks first, and then the messages. A page has only one of the two kinds. */
+    private ShareReply exportSnapshot(String group, String id, long after, SharePortableState.Builder page) {
+        Snapshot snapshot = snapshots.get(id);
+        if (snapshot == null || !snapshot.group().equals(group) || after < 0) {
+            return rejected(new RequestError.InvalidRequest(
+                    "snapshot_id",
+                    "the snapshot of the share group has expired, or its coordinator has changed; export it again"));
+        }
+        int chunks = snapshot.lanes().size();
+        int bytes = 0;
+        for (long i = after; i < chunks && i - after < MESSAGES_MAX && bytes < LANE_PAGE_BYTES; i++) {
+            StoredLaneChunk chunk = snapshot.lanes().get((int) i);
+            page.addLanes(chunk);
+            bytes += chunk.getSerializedSize();
+        }
+        if (after >= chunks) {
+            snapshot.messages().stream()
+                    .skip(after - chunks)
+                    .limit(MESSAGES_MAX)
+                    .forEach(it -> page.addMessages(it.stored.toBuilder().setDelivery(portableDelivery(it))));
+        }
+        var exported = ShareReply.Exported.newBuilder()
+                .setSnapshotId(id)
+                .setPageEnd(after + page.getLanesCount() + page.getMessagesCount())
+                .setGroupEnd((long) chunks + snapshot.messages().size());
+        if (exported.getPageEnd() >= exported.getGroupEnd()) {
+            snapshots.remove(id);
+        }
+        return reply().setExported(exported.setState(page)).build();
+    }
+
+    /** Frees the snapshots of abandoned exports. */
+    void expire() {
+        snapshots.values().removeIf(snapshot -> snapshot.untilMillis() <= context.nowMillis);
     }
 
     /** Undoes a lease or a write in flight, because neither can end in another cluster. */
@@ -53,8 +144,8 @@ public final class ShareBackups {
     }
 
     /**
-     * Adds the messages and cursors of the topics in which the group has no start offsets yet. It also replaces the
-     * settings of a Kafka group that has none at all, because Kafka's defaults would discard the failed messages.
+     * Adds the lanes, messages and cursors of the topics in which the group has no start offsets yet. It also replaces
+     * the settings of a Kafka group that has none at all, because Kafka's defaults would discard the failed messages.
      */
     static ShareReply restore(ShareGroupState state, SharePortableState backup, ShareLimits limits) {
         Set<Long> consumed = state.cursors.values().stream()
@@ -70,11 +161,21 @@ public final class ShareBackups {
                 .forEach(it -> newMessages.put(MessageLocation.of(it), it));
         // A page can be repeated, and must not add its messages twice.
         state.messages.forEach(tracked -> newMessages.remove(tracked.location()));
+        Collection<StoredLaneChunk> newChunks = newChunks(state, backup, consumed);
+        // The cost of a chunk is known only once it is added, and the saved group may have been just above its limit.
+        boolean lanesAreFull = newChunks.size() + newMessages.size() > 0
+                && state.lanes.cost() + state.messages.size() > limits.groupTrackedMax() + 2 * limits.groupTrackedMin();
+        if (newCursors.stream().anyMatch(cursor -> state.lanes
+                .chunksOf(ShareGroupState.keyOf(cursor))
+                .anyMatch(chunk -> chunk.offsets.end() > cursor.getPosition()))) {
+            return rejected(new RequestError.InvalidRequest("cursors", "a position is below the end of a lane"));
+        }
         long addedCursors = newCursors.stream()
                 .filter(it -> !state.cursors.containsKey(ShareGroupState.keyOf(it)))
                 .count();
         // Each topic can have a redrive cursor in addition to those of its partitions.
-        if (state.cursors.size() + addedCursors > 2L * limits.partitionsMax()
+        if (lanesAreFull
+                || state.cursors.size() + addedCursors > 2L * limits.partitionsMax()
                 || state.messages.size() + newMessages.size() > limits.groupTrackedMax()) {
             return rejected(new RequestError.PolicyViolation("the share group would have more than "
                     + limits.partitionsMax() + " partitions or " + limits.groupTrackedMax() + " unfinished messages"));
@@ -92,11 +193,32 @@ public final class ShareBackups {
             added.addMessages(message.toBuilder().setSequence(++sequence));
         }
         state.write(ShareGroupState.newRecord().setMessages(added));
+        for (StoredLaneChunk chunk : newChunks) {
+            var lanes = StoredLanes.newBuilder().addChunks(chunk.toBuilder().setId(state.lanes.lastId() + 1));
+            state.write(ShareGroupState.newRecord().setLanes(lanes));
+        }
         newCursors.forEach(cursor -> state.write(cursor.toBuilder()));
         boolean keptExisting = !backup.getSettingsMap().equals(state.header.getOverridesMap())
                 || backup.getCursorsList().stream()
                         .anyMatch(it -> !it.equals(state.cursors.get(ShareGroupState.keyOf(it))));
         return reply().setImported(ImportStateResponse.newBuilder().setKeptExisting(keptExisting))
                 .build();
+    }
+
+    /** Recognizes a repeated chunk by its first offset, which is constant until the group has a cursor to read it. */
+    private static Collection<StoredLaneChunk> newChunks(
+            ShareGroupState state, SharePortableState backup, Set<Long> consumed) {
+        Map<MessageLocation, StoredLaneChunk> chunks = new LinkedHashMap<>();
+        for (StoredLaneChunk chunk : backup.getLanesList()) {
+            if (!consumed.contains(chunk.getTopicId())) {
+                PartitionKey partition = new PartitionKey(chunk.getTopicId(), chunk.getPartition());
+                chunks.put(
+                        new MessageLocation(
+                                partition, OffsetRuns.decode(chunk.getOffsets()).first()),
+                        chunk);
+            }
+        }
+        state.lanes.chunks().forEach(it -> chunks.remove(new MessageLocation(it.lane.partition, it.offsets.first())));
+        return chunks.values();
     }
 }

@@ -47,6 +47,7 @@ public final class ShareStateMachine
     private final NavigableMap<String, ShareGroup> groups = new TreeMap<>();
 
     private final ShareContext context;
+    private final ShareBackups backups;
     private final int brokerId;
     /** The wall clock minus the monotonic clock at the start. The runtime loads again if that changes. */
     private long wallOffsetMillis;
@@ -58,6 +59,7 @@ public final class ShareStateMachine
 
     public ShareStateMachine(ShareLimits limits, int brokerId) {
         this.context = new ShareContext(limits);
+        this.backups = new ShareBackups(context, brokerId);
         this.brokerId = brokerId;
     }
 
@@ -141,7 +143,7 @@ public final class ShareStateMachine
             case RESOLVE_DEAD_LETTERS ->
                 decide(command, group -> group.resolveDeadLetters(command.getResolveDeadLetters(), isDeleted));
             case REDRIVE_ONE -> decide(command, group -> group.redriveOne(command.getRedriveOne(), isDeleted));
-            case EXPORT_STATE -> decide(command, group -> ShareBackups.export(group.state, command.getExportState()));
+            case EXPORT_STATE -> decide(command, group -> backups.export(group.state, command.getExportState()));
             case IMPORT_STATE ->
                 decide(command, group -> ShareBackups.restore(group.state, command.getImportState(), context.limits));
             case TYPE_NOT_SET -> ShareMessages.UNKNOWN;
@@ -314,6 +316,7 @@ public final class ShareStateMachine
     @Override
     public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> expire(long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
+        backups.expire();
         for (ShareGroup group : List.copyOf(groups.values())) {
             if (group.nextDeadlineMillis() <= context.nowMillis) {
                 group.expire();

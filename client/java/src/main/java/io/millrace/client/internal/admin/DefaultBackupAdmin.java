@@ -5,6 +5,7 @@ import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
@@ -155,9 +156,14 @@ public final class DefaultBackupAdmin implements BackupAdmin {
             case SCHEDULED -> call(BackupServiceGrpc.getImportScheduledMessagesMethod(), entry.getScheduled());
             case REVOCATION -> call(SecurityServiceGrpc.getRevokeCertificateMethod(), entry.getRevocation());
             case ACLS -> call(SecurityServiceGrpc.getCreateAclsMethod(), entry.getAcls());
-            case SHARE_GROUP -> {
-                return !call(BackupServiceGrpc.getImportShareGroupMethod(), entry.getShareGroup())
-                        .getKeptExisting();
+            case SHARE_GROUP, SHARE_LANES -> {
+                var part = entry.hasShareLanes() ? entry.getShareLanes() : entry.getShareGroup();
+                var response = call(BackupServiceGrpc.getImportShareGroupMethod(), part);
+                if (part.getLanesCount() > 0 && !response.getSupportsLanes()) {
+                    String problem = "the backlog of the share group needs feature level 3; upgrade the cluster";
+                    throw new MillraceException(ErrorCode.INVALID_REQUEST, problem, Map.of());
+                }
+                return !response.getKeptExisting();
             }
             case USER -> {
                 return StateExporter.unless(

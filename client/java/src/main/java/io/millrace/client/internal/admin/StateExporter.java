@@ -38,6 +38,7 @@ import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.UserBackup;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -59,6 +60,7 @@ final class StateExporter {
     private static final int ELEMENTS_PER_PAGE = 1_000;
     private static final int PAYLOAD_READS_MAX = 32;
     private static final int LOOKUPS_MAX = 64;
+    private static final int SHARE_GROUP_RESTARTS_MAX = 3;
     private static final int PAYLOAD_BYTES_PER_ENTRY = 256 << 10;
 
     private final RetryingCaller caller;
@@ -150,31 +152,56 @@ final class StateExporter {
     }
 
     private void exportShareGroup(String group) {
-        var request = ExportShareGroupRequest.newBuilder().setGroup(group);
-        ExportShareGroupResponse first = read(BackupServiceGrpc.getExportShareGroupMethod(), request.build());
+        List<ExportShareGroupResponse> pages =
+                readShareGroup(group, request -> read(BackupServiceGrpc.getExportShareGroupMethod(), request));
+        ExportShareGroupResponse first = pages.get(0);
         Map<String, Long> positions = new HashMap<>();
         first.getState()
                 .getCursorsList()
                 .forEach(it -> positions.put(it.getTopic() + ":" + it.getPartition(), it.getPosition()));
-        ExportShareGroupResponse page = first;
-        while (page.getState().getMessagesCount() > 0) {
-            var part = first.getState().toBuilder().clearCursors().clearMessages();
+        for (ExportShareGroupResponse page : pages) {
+            var part =
+                    first.getState().toBuilder().clearCursors().clearMessages().clearLanes();
+            part.addAllLanes(page.getState().getLanesList());
             // The restored group finds the messages after the first page's cursors by itself.
             page.getState().getMessagesList().stream()
                     .filter(it -> it.hasDeadLetterOffset()
                             ? it.getDeadLetterOffset() < positions.getOrDefault(it.getTopic() + ":-1", 0L)
                             : it.getOffset() < positions.getOrDefault(it.getTopic() + ":" + it.getPartition(), 0L))
                     .forEach(part::addMessages);
-            sink.accept(StateEntry.newBuilder().setShareGroup(part));
-            if (page.getPageEnd() >= first.getGroupEnd()) {
-                break;
+            if (part.getLanesCount() > 0) {
+                sink.accept(StateEntry.newBuilder().setShareLanes(part));
+            } else if (part.getMessagesCount() > 0) {
+                sink.accept(StateEntry.newBuilder().setShareGroup(part));
             }
-            page = read(
-                    BackupServiceGrpc.getExportShareGroupMethod(),
-                    request.setAfter(page.getPageEnd()).build());
         }
         sink.accept(StateEntry.newBuilder()
-                .setShareGroup(first.getState().toBuilder().clearMessages()));
+                .setShareGroup(first.getState().toBuilder().clearMessages().clearLanes()));
+    }
+
+    /** Collects all pages before any is saved, because those of a lost snapshot must be discarded. */
+    static List<ExportShareGroupResponse> readShareGroup(
+            String group, Function<ExportShareGroupRequest, ExportShareGroupResponse> broker) {
+        for (int restarts = 0; ; restarts++) {
+            var request = ExportShareGroupRequest.newBuilder().setGroup(group).setWithLanes(true);
+            ExportShareGroupResponse first = broker.apply(request.build());
+            List<ExportShareGroupResponse> pages = new ArrayList<>(List.of(first));
+            request.setSnapshotId(first.getSnapshotId());
+            try {
+                // An empty page ends where it has started.
+                for (long end = first.getPageEnd(); end > request.getAfter() && end < first.getGroupEnd(); ) {
+                    var page = broker.apply(request.setAfter(end).build()).toBuilder();
+                    page.getStateBuilder().clearCursors(); // Each page can repeat 20,000 of them.
+                    pages.add(page.build());
+                    end = page.getPageEnd();
+                }
+                return pages;
+            } catch (MillraceException e) {
+                if (e.errorCode() != ErrorCode.INVALID_REQUEST || restarts == SHARE_GROUP_RESTARTS_MAX) {
+                    throw e;
+                }
+            }
+        }
     }
 
     private void exportRoute(String name) {
