@@ -90,7 +90,7 @@ public final class RecordClassifier {
     /** Lets the messages of one key share a string while the group tracks them. */
     private final Map<String, String> keys = new HashMap<>();
 
-    /** Compiles the expressions, which may be empty. Throws like {@link RecordFilter#compile}, and names the setting. */
+    /** The expressions may be empty. Throws like {@link RecordFilter#compile}, and names the setting. */
     public RecordClassifier(String filter, String priority, String key, SchemaLookup schemas) {
         this.schemas = schemas;
         this.scan = compile(Purpose.FILTER, filter).scan(schemas);

@@ -47,7 +47,7 @@ final class RecordVariables implements CelVariableResolver {
     private long cost;
     private boolean isDeferred;
 
-    /** @param jsonFields the top-level fields of {@code json} to keep, or null for all. The others are only validated. */
+    /** @param jsonFields the top-level fields of {@code json} to keep, or null for all. Others are only checked. */
     RecordVariables(StoredRecord record, SchemaLookup schemas, @Nullable Set<String> jsonFields) {
         this.jsonFields = jsonFields;
         this.record = record;

@@ -229,7 +229,7 @@ public final class ShareScanner {
         return location.redriven() ? DeadLetterHeaders.restore(record, location.offset()) : record;
     }
 
-    /** Returns what a group tracks about a single record. It evaluates expressions, within {@link SchemaResolver#run}. */
+    /** Returns what a group tracks about one record. It evaluates expressions, within {@link SchemaResolver#run}. */
     public static StoredShareMessage describe(
             MessageLocation location,
             TopicMetadata topic,

@@ -279,7 +279,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         long bytes;
         boolean copies = true;
 
-        /** Whether the caller has chosen offsets that fit, with the overhead of their headers, and needs all of them. */
+        /** Whether the caller has chosen offsets that fit, including header overhead, and needs all of them. */
         boolean sizesAreKnown;
 
         long fetchedBytes;
@@ -300,7 +300,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
             this.bytesMax = bytesMax;
         }
 
-        /** Ends the next fetch after the next cluster of wanted offsets, if there are any, and returns its size limit. */
+        /** Ends the next fetch after the next cluster of wanted offsets, if any, and returns its size limit. */
         int planFetch() {
             long spacing = 1;
             if (wanted != null) {
