@@ -9,6 +9,7 @@ import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -51,6 +52,7 @@ public final class LaneTable {
     /** Keeps producers from choosing keys that cluster in a hash table. It is odd, so it changes no result. */
     private final int salt = System.identityHashCode(this) | 1;
 
+    private final Map<Integer, Integer> lanesByLevel = new HashMap<>();
     private int laneCount;
     private int fingerprintCount;
     private int sizeBytes;
@@ -131,7 +133,10 @@ public final class LaneTable {
         PartitionKey partition = new PartitionKey(stored.getTopicId(), stored.getPartition());
         Lane.Id id = new Lane.Id(stored.getKind(), stored.getLevel(), stored.getFairnessKey(), stored.getKeyHash());
         Lane lane = lanesOf(partition).lanes.computeIfAbsent(id, absent -> new Lane(partition, id));
-        laneCount += lane.chunks.isEmpty() ? 1 : 0;
+        if (lane.chunks.isEmpty()) {
+            laneCount++;
+            lanesByLevel.merge(id.level(), 1, Integer::sum);
+        }
         Chunk chunk = new Chunk(lane, stored);
         lane.chunks.put(chunk.id(), chunk);
         chunks.put(chunk.id(), chunk);
@@ -182,6 +187,7 @@ public final class LaneTable {
         lane.chunks.remove(chunk.id());
         if (lane.chunks.isEmpty()) {
             laneCount--;
+            lanesByLevel.merge(lane.id.level(), -1, Integer::sum);
             all.lanes.remove(lane.id);
         }
         if (all.lanes.isEmpty()) {
@@ -248,6 +254,11 @@ public final class LaneTable {
     /** Returns the highest id in use, or 0. */
     public long lastId() {
         return chunks.isEmpty() ? 0 : chunks.lastKey();
+    }
+
+    /** The lanes of record keys count for level 0. */
+    public int laneCount(int level) {
+        return lanesByLevel.getOrDefault(level, 0);
     }
 
     public int laneCount() {

@@ -132,7 +132,7 @@ final class FairScheduler {
     /** Divides the credit between the waiting levels, in proportion to their number plus one. */
     private void creditLevelsBelow(int top, int served) {
         int[] waiting = IntStream.range(0, top)
-                .filter(number -> !index.levels.get(number).ready.isEmpty())
+                .filter(number -> index.levels.get(number).deliverable > 0)
                 .toArray();
         int weights = IntStream.of(waiting).sum() + waiting.length;
         for (int number : waiting) {

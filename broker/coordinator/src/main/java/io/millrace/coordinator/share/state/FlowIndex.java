@@ -39,6 +39,9 @@ final class FlowIndex {
 
         /** The deliveries that the level has earned while higher levels were served. */
         double credit;
+
+        int deliverable;
+        int stocks;
     }
 
     static final class Flow implements Comparable<Flow> {
@@ -95,7 +98,7 @@ final class FlowIndex {
     private final Map<PartitionKey, Map<Key, NavigableSet<TrackedMessage>>> lastAttempts = new TreeMap<>();
     private final int leasesMax;
     private int stockCount;
-    private int deliverableCount;
+    private int levelCount;
     private long lastFlowId;
 
     FlowIndex(ShareSettings settings) {
@@ -120,6 +123,7 @@ final class FlowIndex {
                     deliverableByLevel.computeIfAbsent(partition, absent -> new int[Classification.LEVELS]));
             flow.stocks.put(partition, stock);
             stockCount++;
+            levelCount += levels.get(level).stocks++ == 0 ? 1 : 0;
         }
         message.stock = stock;
         stock.tracked++;
@@ -134,6 +138,7 @@ final class FlowIndex {
         if (--stock.tracked == 0) {
             flow.stocks.remove(stock.partition);
             stockCount--;
+            levelCount -= --levels.get(flow.level).stocks == 0 ? 1 : 0;
         }
         if (--flow.tracked == 0) {
             flow.key.flows[flow.level] = null;
@@ -150,7 +155,7 @@ final class FlowIndex {
             int change = deliverable ? 1 : -1;
             stock.flow.deliverable += change;
             stock.deliverableByLevel[stock.flow.level] += change;
-            deliverableCount += change;
+            levels.get(stock.flow.level).deliverable += change;
             refresh(stock.flow);
         }
     }
@@ -224,12 +229,9 @@ final class FlowIndex {
         return counts == null ? 0 : counts[level];
     }
 
-    int deliverableCount() {
-        return deliverableCount;
-    }
-
-    int stockCount() {
-        return stockCount;
+    /** Returns the number of levels with tracked messages. */
+    int levelCount() {
+        return levelCount;
     }
 
     /** Returns the number of tracked messages that take about as much heap. */

@@ -57,13 +57,14 @@ final class LanePlanner {
                 .toList();
         lanes = lanes.get(0).missed ? lanes.subList(0, 1) : lanes;
         int countMax = Math.min(ScanPlanner.RECORDS_MAX, window.capacity());
-        int portion = Math.max(PORTION_MIN, countMax / lanes.size());
+        int targets = lanes.stream().mapToInt(lane -> window.target(lane.id)).sum();
         List<Entry> entries = new ArrayList<>();
         boolean classifies = false;
         for (int i = 0; i < lanes.size() && entries.size() < countMax; i++) {
             Lane lane = lanes.get(i);
             Chunk head = lane.head();
-            int wanted = 2 * window.target(lane.id.kind()) - window.stock(partition, lane.id);
+            int portion = Math.max(PORTION_MIN, countMax * window.target(lane.id) / targets);
+            int wanted = 2 * window.target(lane.id) - window.stock(partition, lane.id);
             head.offsets
                     .lowest(Math.min(Math.min(wanted, portion), countMax - entries.size()))
                     .forEach(offset -> entries.add(new Entry(offset, head)));
@@ -90,7 +91,7 @@ final class LanePlanner {
 
     private boolean isBelow(double targets, Lane lane, ShareWindow window) {
         return lane.pausedUntilMillis <= context.nowMillis
-                && window.stock(lane.partition, lane.id) < targets * window.target(lane.id.kind());
+                && window.stock(lane.partition, lane.id) < targets * window.target(lane.id);
     }
 
     void cancel(PartitionKey partition) {

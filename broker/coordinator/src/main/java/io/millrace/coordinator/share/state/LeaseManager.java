@@ -63,14 +63,16 @@ final class LeaseManager {
     private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
 
     /** The topics and partitions of a request as sets, because each event looks them up for the waiting requests. */
-    private record Selection(Set<Long> topicIds, Set<PartitionKey> partitions, int messagesMax) {
+    private record Selection(Set<Long> topicIds, Set<PartitionKey> partitions, int messagesMax, boolean rotates) {
         static Selection of(Acquire request) {
             Set<PartitionKey> partitions = new HashSet<>();
             request.getPartitionsList().forEach(partition -> partitions.add(CommonMessages.decode(partition)));
             return new Selection(
                     new HashSet<>(request.getTopicIdsList()),
                     partitions,
-                    Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX));
+                    Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX),
+                    // In Kafka's mode record_limit, a consumer asks one broker at a time (KIP-1206).
+                    !partitions.isEmpty() && !request.getWholeBatches());
         }
 
         boolean includes(PartitionKey partition) {
@@ -99,8 +101,8 @@ final class LeaseManager {
     /** Without this, the old messages of an unavailable partition would take up all requests. */
     private final Map<PartitionKey, Long> avoidedUntilMillis = new HashMap<>();
 
-    /** The partitions whose consumers have just settled messages, and are about to ask for more. */
-    private final Map<PartitionKey, Long> activeUntilMillis = new HashMap<>();
+    /** When consumers last asked for messages of each partition, or settled some. */
+    private final Map<PartitionKey, Long> activeMillis = new HashMap<>();
 
     LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker, LanePlanner lanes) {
         this.lanes = lanes;
@@ -116,11 +118,16 @@ final class LeaseManager {
         WaitKey key = new WaitKey(memberId, selection.partitions());
         Waiter previous = waiters.remove(key);
         avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
-        activeUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
+        activeMillis.keySet().retainAll(state.cursors.keySet());
+        if (state.index().flows != null) {
+            selection.partitions().stream().filter(state.cursors::containsKey).forEach(this::markActive);
+        }
         lastAttempts.onRequest(memberId, partition -> takesLastAttempt(selection, partition));
         List<TrackedMessage> chosen = choose(request, memberId, selection);
         int leaseMillis = state.settings.leaseMillis();
-        if (chosen.isEmpty()) {
+        if (chosen.isEmpty() && belongsElsewhere(memberId, selection)) {
+            return acquired(chosen);
+        } else if (chosen.isEmpty()) {
             List<Long> waitIds = new ArrayList<>(List.of(++context.lastWaitId));
             if (previous != null) {
                 previous.waitIds().stream().limit(WAITS_PER_KEY_MAX - 1).forEach(waitIds::add);
@@ -142,6 +149,12 @@ final class LeaseManager {
                 .setLeaseMillis(leaseMillis));
         state.count(Outcome.DELIVERED, chosen.size());
         return acquired(chosen);
+    }
+
+    private void markActive(PartitionKey partition) {
+        if (state.index().flows != null) {
+            activeMillis.put(partition, context.nowMillis);
+        }
     }
 
     private ShareReply acquired(List<TrackedMessage> leased) {
@@ -246,11 +259,25 @@ final class LeaseManager {
 
     /** A partition counts only while it is being consumed, so that an unreachable broker does not stop the others. */
     private boolean isServedElsewhere(Selection selection, PartitionKey partition) {
+        long sinceMillis =
+                context.nowMillis - (selection.rotates() ? state.settings.leaseMillis() : NEXT_REQUEST_MILLIS);
         return selection.topicIds().contains(partition.topicId())
                 && !selection.includes(partition)
                 && state.freeLeases(partition) > 0
                 && !avoidedUntilMillis.containsKey(partition)
-                && (state.index().leaseCount(partition) > 0 || activeUntilMillis.containsKey(partition));
+                && (state.index().leaseCount(partition) > 0
+                        || activeMillis.getOrDefault(partition, Long.MIN_VALUE) > sinceMillis);
+    }
+
+    /** Returns whether a wait would only keep the consumer from the broker that has messages for it. */
+    private boolean belongsElsewhere(String memberId, Selection selection) {
+        FlowIndex flows = state.index().flows;
+        return flows != null
+                && selection.rotates()
+                && allowance() > 0
+                && lastAttempts.offer(memberId, partition -> false) != LastAttempts.Offer.NOTHING
+                && scheduler(flows, selection, partition -> isServedElsewhere(selection, partition))
+                        .hasMessages();
     }
 
     /** @param known the results for other members during this event */
@@ -422,7 +449,7 @@ final class LeaseManager {
     }
 
     private void apply(String memberId, LeaseAction action, Collection<TrackedMessage> held, boolean kafka) {
-        activeUntilMillis.put(partitionOf(action), context.nowMillis + NEXT_REQUEST_MILLIS);
+        markActive(partitionOf(action));
         String reason = action.getReason();
         OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
         switch (action.getAction()) {

@@ -56,7 +56,7 @@ final class ShareWindow {
             return 5L * free() < limit && flows.deliverableCount(partition, id.level()) >= levelStock();
         }
         // Earlier flows have filled larger stocks, and cannot give them back.
-        return stock(partition, id) >= (flows.deliverableCount() < 2 * readAhead() ? target(id.kind()) : 1);
+        return stock(partition, id) >= (flows.levels.get(id.level()).deliverable < 2 * readAhead() ? target(id) : 1);
     }
 
     /** Returns false for the lanes that are left from earlier settings. They only drain. */
@@ -65,12 +65,13 @@ final class ShareWindow {
     }
 
     /** Returns the stock below which a lane is read again. */
-    int target(Kind kind) {
+    int target(Lane.Id id) {
         FlowIndex flows = state.index().flows;
-        if (kind == Kind.LEVEL || !isInUse(kind)) {
+        if (id.kind() == Kind.LEVEL || !isInUse(id.kind())) {
             return partitionStock();
         }
-        int parts = Math.max(state.lanes.laneCount(), flows == null ? 0 : flows.stockCount());
+        int parts =
+                Math.max(state.lanes.laneCount(id.level()), flows == null ? 0 : flows.levels.get(id.level()).stocks);
         return Math.max(1, readAhead() / Math.max(1, parts));
     }
 
@@ -99,8 +100,12 @@ final class ShareWindow {
         return Math.max(1, partitionStock() / Classification.LEVELS);
     }
 
-    /** Other groups may have left so little memory that the usual stocks would fill it. */
+    /**
+     * Returns the stocks of one level. Each has its own, because one urgent flow is consumed faster than many others.
+     * Other groups may have left so little memory that the usual stocks would fill it.
+     */
     private int readAhead() {
-        return Math.min(limits.readAhead(), limit / 8);
+        FlowIndex flows = state.index().flows;
+        return Math.min(limits.readAhead(), limit / 8) / Math.max(1, flows == null ? 0 : flows.levelCount());
     }
 }

@@ -236,6 +236,46 @@ class FairDeliveryTest {
         drain();
     }
 
+    @Test
+    void lowerLevelOfAKeyAtItsLeaseLimitKeepsItsShare() {
+        produce(0, 1_000, i -> new Job(i % 2, "a", 0));
+        join("fairness.max.leases=1");
+        assertThat(count(consume(200, 10), Job::level).get(0)).isBetween(18L, 22L);
+    }
+
+    @Test
+    void urgentBurstIsNotSlowedByManyTenantsOfALowerLevel() {
+        produce(0, 10_000, i -> new Job(0, "t" + i % 300, 0));
+        produce(0, 10_000, i -> new Job(9, "urgent", 0));
+        join();
+        assertThat(count(consume(50, 100), Job::level).get(9)).isGreaterThan(4_400);
+    }
+
+    @Test
+    void freedLeaseGoesToAnUrgentMessageOnAnotherBroker() {
+        produce(0, 100, i -> new Job(0, "a", 0));
+        join("fairness.max.leases=1");
+        List<Lease> held = acquire(1, 0);
+        produce(1, 1, i -> new Job(9, "a", 0));
+        assertThat(acquire(1, 1)).isEmpty();
+        settle(held, Action.ACKNOWLEDGE);
+        assertThat(acquire(1, 0)).isEmpty();
+        assertThat(acquire(1, 1)).hasSize(1);
+    }
+
+    @Test
+    void consumerThatAsksOneBrokerAtATimeIsSentOnWithoutAWait() {
+        produce(0, 10, i -> new Job(0, "", 0));
+        produce(1, 10, i -> new Job(9, "", 0));
+        join();
+        settle(acquire(1, 1), Action.ACKNOWLEDGE);
+        ShareCommand.Builder command = ShareCommands.acquire("g", "a", TOPIC, 1, 0);
+        command.getAcquireBuilder().addPartitions(CommonMessages.encode(new PartitionKey(TOPIC, 0)));
+        var decision = machine.handle(command.build(), now + 10_000);
+        assertThat(decision.reply().getAcquired().getRunsList()).isEmpty();
+        assertThat(decision.deferral()).isEmpty();
+    }
+
     private void produce(int partition, int count, IntFunction<Job> job) {
         for (int i = 0; i < count; i++) {
             partitions.get(partition).add(job.apply(i));
@@ -284,7 +324,9 @@ class FairDeliveryTest {
     private List<Lease> acquire(int count, int... only) {
         ShareCommand.Builder command = ShareCommands.acquire("g", "a", TOPIC, count, 0);
         for (int partition : only) {
-            command.getAcquireBuilder().addPartitions(CommonMessages.encode(new PartitionKey(TOPIC, partition)));
+            command.getAcquireBuilder()
+                    .setWholeBatches(true)
+                    .addPartitions(CommonMessages.encode(new PartitionKey(TOPIC, partition)));
         }
         return Lease.listOf(send(command).getAcquired());
     }
