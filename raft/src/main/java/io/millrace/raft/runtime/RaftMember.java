@@ -164,7 +164,8 @@ final class RaftMember {
         };
         context.connections().register(group.id().groupKey(), receiver);
         this.electionPermit = new ElectionPermit(
-                context.electionLimiter().newTicket(() -> self.tell(ElectionPermit.Granted.INSTANCE)),
+                context.electionLimiter()
+                        .newTicket(group.id().groupKey(), () -> self.tell(ElectionPermit.Granted.INSTANCE)),
                 !group.id().isMetadata(),
                 context.raft().electionTimeoutMillisMax());
         this.snapshots = new SnapshotSender(

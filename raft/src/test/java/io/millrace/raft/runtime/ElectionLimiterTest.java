@@ -10,7 +10,7 @@ class ElectionLimiterTest {
     private final List<String> granted = new ArrayList<>();
 
     private ElectionLimiter.Ticket ticket(ElectionLimiter limiter, String name) {
-        return limiter.newTicket(() -> granted.add(name));
+        return limiter.newTicket(name, () -> granted.add(name));
     }
 
     @Test
@@ -54,5 +54,20 @@ class ElectionLimiterTest {
         ticket(limiter, "second").acquire(false);
         assertThat(first.acquire(false)).isFalse();
         assertThat(granted).containsExactly("second");
+    }
+
+    @Test
+    void groupsThatClientsWaitForOvertakeWithHalfOfThePermits() {
+        ElectionLimiter limiter = new ElectionLimiter(2);
+        limiter.prioritize("used");
+        var tickets = List.of("a", "b", "idle", "used", "also used").stream()
+                .map(name -> ticket(limiter, name))
+                .toList();
+        tickets.forEach(ticket -> ticket.acquire(false));
+        limiter.prioritize("also used");
+        tickets.get(0).release();
+        tickets.get(1).release();
+        tickets.get(3).release();
+        assertThat(granted).containsExactly("used", "idle", "also used");
     }
 }

@@ -12,8 +12,9 @@ class ElectionPermitTest {
     private static final Input TIMEOUT = new Input.TimePassed();
 
     private final ElectionLimiter limiter = new ElectionLimiter(1);
-    private final ElectionLimiter.Ticket another = limiter.newTicket(() -> {});
-    private final ElectionPermit permit = new ElectionPermit(limiter.newTicket(() -> {}), true, DURATION_MILLIS);
+    private final ElectionLimiter.Ticket another = limiter.newTicket("group", () -> {});
+    private final ElectionPermit permit =
+            new ElectionPermit(limiter.newTicket("group", () -> {}), true, DURATION_MILLIS);
 
     @Test
     void returnsThePendingInputOnceWhenGranted() {
@@ -47,7 +48,7 @@ class ElectionPermitTest {
     @Test
     void metadataGroupNeverWaits() {
         another.acquire(false);
-        ElectionPermit metadata = new ElectionPermit(limiter.newTicket(() -> {}), false, DURATION_MILLIS);
+        ElectionPermit metadata = new ElectionPermit(limiter.newTicket("group", () -> {}), false, DURATION_MILLIS);
         assertThat(metadata.request(TIMEOUT, 0)).contains(TIMEOUT);
         assertThat(metadata.request(CAMPAIGN, 0)).contains(CAMPAIGN);
     }
@@ -58,7 +59,7 @@ class ElectionPermitTest {
         another.acquire(false);
         assertThat(permit.request(CAMPAIGN, DURATION_MILLIS - 1)).isEmpty();
         AtomicBoolean granted = new AtomicBoolean();
-        limiter.newTicket(() -> granted.set(true)).acquire(false);
+        limiter.newTicket("group", () -> granted.set(true)).acquire(false);
         another.release();
         assertThat(granted).isTrue();
     }

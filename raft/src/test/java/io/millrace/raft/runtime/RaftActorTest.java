@@ -242,7 +242,7 @@ class RaftActorTest {
     @Test
     void campaignsOnceGrantedAPermitAndReleasesItWhenALeaderIsKnown() {
         awaitStart();
-        ElectionLimiter.Ticket others = electionLimiter.newTicket(() -> {});
+        ElectionLimiter.Ticket others = electionLimiter.newTicket("group", () -> {});
         others.acquire(false);
         member.tell(RaftCommand.Campaign.INSTANCE);
         assertThat(status().role()).isEqualTo(Role.FOLLOWER);
@@ -251,7 +251,7 @@ class RaftActorTest {
         Await.untilAsserted(() -> assertThat(status().role()).isEqualTo(Role.PRE_CANDIDATE));
         TestProbe<String> next = KIT.createTestProbe();
         assertThat(electionLimiter
-                        .newTicket(() -> next.getRef().tell("granted"))
+                        .newTicket("group", () -> next.getRef().tell("granted"))
                         .acquire(false))
                 .isFalse();
         deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
@@ -287,7 +287,7 @@ class RaftActorTest {
         TestProbe<String> next = KIT.createTestProbe();
         assertThat(status().hardState().term()).isZero();
         assertThat(electionLimiter
-                        .newTicket(() -> next.getRef().tell("granted"))
+                        .newTicket("group", () -> next.getRef().tell("granted"))
                         .acquire(false))
                 .isFalse();
         KIT.stop(member, RaftFixtures.TIMEOUT);

@@ -39,6 +39,7 @@ import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.runtime.ElectionLimiter;
 import io.millrace.raft.runtime.RaftActor;
 import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.runtime.RaftGroup;
@@ -79,6 +80,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private final PeerMessaging messaging;
     private final ActorRef<ReplicaMessage> metadataReplica;
     private final ReplicaSharding sharding;
+    private final ElectionLimiter elections;
     private final ReplicaOpenQueue openQueue = new ReplicaOpenQueue();
 
     /**
@@ -106,13 +108,14 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
         this.tiering = tiering;
         this.messaging = PeerMessaging.of(parent.getSystem());
         ReplicaContext context = contextFor.apply(this);
+        this.elections = context.electionLimiter();
         this.metadataReplica = parent.spawn(
                 metadataHost(context), "metadata", DispatcherSelector.fromConfig(RaftContext.METADATA_DISPATCHER));
         this.sharding = new ReplicaSharding(parent.getSystem(), settings.brokerId(), id -> behaviorOf(id, context));
         messaging.registerAll(
                 SERVICE,
                 ReplicaMessage.class,
-                (id, message) -> send(ReplicaId.parse(id).on(settings.brokerId()), message));
+                (id, message) -> sendOnDemand(ReplicaId.parse(id).on(settings.brokerId()), message));
         messaging.onPossibleLoss(brokerId -> metadataReplica.tell(new MetadataReplica.MessagesLost(brokerId)));
         parent.spawn(ReplicaStarter.create(settings.brokerId(), view, peers, this), "replica-starter");
     }
@@ -177,9 +180,17 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 .topic(partition.topic())
                 .filter(topic -> topic.id() == partition.topicId() && topic.hasPartition(number))
                 .ifPresent(topic -> topic.replicas(number)
-                        .forEach(broker -> send(
+                        .forEach(broker -> sendOnDemand(
                                 new ReplicaId(topic.name(), topic.id(), number, broker),
                                 ReplicaMessage.Open.INSTANCE)));
+    }
+
+    /** Like {@link #send}. An {@code Open} that does not come from the background means that a client is waiting. */
+    private void sendOnDemand(ReplicaId to, ReplicaMessage message) {
+        if (message instanceof ReplicaMessage.Open && to.brokerId() == settings.brokerId()) {
+            elections.prioritize(to.groupKey());
+        }
+        send(to, message);
     }
 
     @Override

@@ -148,7 +148,11 @@ public final class DataDirectory implements AutoCloseable {
 
     /** Returns the parent directory of the replica logs. */
     public Path replicas() {
-        return path.resolve("replicas");
+        return replicasIn(path);
+    }
+
+    public static Path replicasIn(Path dataDir) {
+        return dataDir.resolve("replicas");
     }
 
     /**

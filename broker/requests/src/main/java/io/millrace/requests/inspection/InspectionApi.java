@@ -17,6 +17,7 @@ import io.millrace.node.routing.ActiveReassignment;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.Leader;
 import io.millrace.node.routing.LeaderView;
+import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.routing.ReplicaId;
@@ -54,9 +55,11 @@ import io.millrace.requests.metrics.StatusExchange;
 import io.millrace.requests.metrics.TrafficHistory;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
+import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -472,6 +475,18 @@ public final class InspectionApi {
             long lag = Math.max(0, status.highWatermark() - status.logEndOffset());
             return new LocalReplica(status.topic(), status.partition(), status.sizeBytes(), lag);
         }
+
+        /** Measures a replica that is not open yet, which would otherwise look empty after a restart. Blocks. */
+        static LocalReplica onDisk(Path dataDir, ReplicaId id) {
+            File[] segments = DataDirectory.replicasIn(dataDir)
+                    .resolve(id.group())
+                    .toFile()
+                    .listFiles((directory, name) -> name.endsWith(".log"));
+            long sizeBytes = segments == null
+                    ? 0
+                    : Arrays.stream(segments).mapToLong(File::length).sum();
+            return new LocalReplica(id.topic(), id.partition(), sizeBytes, 0);
+        }
     }
 
     /** Returns this broker's replicas of the selected partitions, without the topics that the caller may not see. */
@@ -493,8 +508,10 @@ public final class InspectionApi {
                         sources.disk().state().freeBytes(),
                         metadata().draining().contains(broker),
                         replicas.stream()
-                                .flatMap(replica -> statuses.getOrDefault(replica, Optional.empty()).stream())
-                                .map(LocalReplica::of)
+                                .map(replica -> statuses.getOrDefault(replica, Optional.empty())
+                                        .filter(status -> !status.state().equals("RECOVERING"))
+                                        .map(LocalReplica::of)
+                                        .orElseGet(() -> LocalReplica.onDisk(settings.dataDir(), replica)))
                                 .toList()));
     }
 
