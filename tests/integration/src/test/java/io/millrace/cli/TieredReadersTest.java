@@ -1,5 +1,6 @@
 package io.millrace.cli;
 
+import java.util.HashSet;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -64,6 +65,11 @@ class TieredReadersTest {
     private static final Duration POLL = Duration.ofMillis(100);
     private static final long TIME = System.currentTimeMillis() - 60_000;
     private static final int WIDE = 9;
+    private static final Map<String, String> TIERED = Map.of(
+                "remote.storage.enable", "true",
+                "remote.upload.interval.ms", "1000",
+                "local.retention.bytes", "0",
+                "segment.ms", "1");
 
     /** Each partition has "kept", a commit marker, "aborted" and an abort marker in the store, and "tail" on disk. */
     private static final long TAIL = 4;
@@ -81,12 +87,7 @@ class TieredReadersTest {
         client = cluster.client();
         client.admin().createTopic("local", 1, 1);
         Map<String, Integer> topics = Map.of("intact", 1, "missing", 1, "outage", 1, "hanging", 1, "wide", WIDE);
-        Map<String, String> tiered = Map.of(
-                "remote.storage.enable", "true",
-                "remote.upload.interval.ms", "1000",
-                "local.retention.bytes", "0",
-                "segment.ms", "1");
-        topics.forEach((topic, count) -> client.admin().createTopic(topic, count, 1, tiered));
+        topics.forEach((topic, count) -> client.admin().createTopic(topic, count, 1, TIERED));
         BiFunction<String, Long, Stream<ProducerRecord>> toAll = (value, time) -> topics.keySet().stream()
                 .flatMap(topic -> IntStream.range(0, topics.getOrDefault(topic, 0))
                         .mapToObj(i -> new ProducerRecord(topic, i, null, Bytes.utf8(value), time, List.of())));
@@ -154,6 +155,37 @@ class TieredReadersTest {
                     .containsExactly(0L, TAIL);
         } finally {
             channel.shutdownNow();
+        }
+    }
+
+    /** The group tracks about 10,000 messages of the noisy key. It must read the others again, from a lane. */
+    @Test
+    void shareGroupReadsALaneFromTheStore() {
+        int count = 25_000;
+        client.admin().createTopic("lanes", 1, 1, TIERED);
+        client.queueAdmin().alterGroup("lanes", Map.of("fairness.key", "key", "fairness.max.leases", "1"));
+        try (var producer = client.newProducer()) {
+            producer.sendBatch(IntStream.rangeClosed(1, count)
+                            .mapToObj(i -> ProducerRecord.of("lanes", Bytes.utf8(i < count ? "noisy" : "quiet"), null))
+                            .toList())
+                    .join();
+        }
+        Await.until("no record is on disk", () -> remoteLogs("lanes").allMatch(log -> log.localStartOffset() == count));
+
+        try (var queue = client.queue("lanes", "lanes")) {
+            List<Long> offsets = new ArrayList<>();
+            take(2, () -> queue.receive(2, POLL)).forEach(it -> offsets.add(it.record().offset()));
+            assertThat(offsets).containsExactly(0L, count - 1L);
+
+            client.queueAdmin().alterGroup("lanes", Map.of("fairness.max.leases", "0"));
+            while (offsets.size() < count) {
+                List<QueueMessage> messages = take(1, () -> queue.receive(900, POLL));
+                messages.forEach(it -> offsets.add(it.record().offset()));
+                messages.stream().map(QueueMessage::ack).toList().forEach(CompletableFuture::join);
+            }
+            assertThat(new HashSet<>(offsets)).hasSize(count).hasSameSizeAs(offsets);
+        } finally {
+            client.admin().deleteTopic("lanes"); // Another test counts the records of all topics.
         }
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.cli;
 
+import java.util.stream.IntStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -97,6 +98,26 @@ class WorkQueueTest {
         ShareGroupDescription group = admin.describeGroup("ordered");
         assertThat(group.members()).isEmpty();
         assertThat(group.partitions().get(0).startOffset()).isEqualTo(50);
+    }
+
+    @Test
+    void blockedKeyWithABacklogLargerThanTheWindowStopsNoOtherKey() {
+        create("blocked", Map.of("ordering", "key"));
+        try (Producer producer = client.newProducer()) {
+            IntStream.range(0, 160_000)
+                    .mapToObj(i -> producer.send(ProducerRecord.of("blocked", Bytes.utf8("hot"), Bytes.utf8("" + i))))
+                    .toList()
+                    .forEach(CompletableFuture::join);
+        }
+        send("blocked", "cold", "other");
+
+        try (QueueConsumer queue = client.queue("blocked", "blocked")) {
+            QueueMessage blocker = queue.receive(1, WAIT).get(0);
+            assertThat(valueOf(blocker)).isEqualTo("0");
+            assertThat(queue.receive(1, Await.TIMEOUT)).map(WorkQueueTest::valueOf).containsExactly("other");
+            blocker.ack().join();
+            assertThat(queue.receive(1, WAIT)).map(WorkQueueTest::valueOf).containsExactly("1");
+        }
     }
 
     @Test

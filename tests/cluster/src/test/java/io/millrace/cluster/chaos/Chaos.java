@@ -194,6 +194,7 @@ final class Chaos implements AutoCloseable {
                 queueLoad = Optional.of(new QueueLoad(cluster.addresses(), caFile));
                 queueLoad.get().setInterval(QueueLoad.INTERVAL.multipliedBy(spacing));
                 queueLoad.get().create(BROKERS);
+                queueLoad.get().prioritize();
             }
             if (transactions) {
                 transfers = Optional.of(new Transfers(directory, cluster.addresses(), caFile, seed, kafka));

@@ -84,6 +84,14 @@ public final class QueueLoad implements AutoCloseable {
         client.routes().create(NAME, JOBS, ROUTED, "json % 2 == 0");
     }
 
+    /**
+     * Adds priorities and fairness keys, which need feature level 3. The jobs of one record key get rising levels and
+     * different fairness keys, so the audit checks that key order outranks both.
+     */
+    public void prioritize() {
+        client.queueAdmin().alterGroup(NAME, Map.of("priority", "json % 3 * 4", "fairness.key", "string(json % 5)"));
+    }
+
     /** Sets the time between bursts of jobs, and between delayed messages. Call this before {@link #start}. */
     public void setInterval(Duration interval) {
         this.interval = interval;
