@@ -18,6 +18,7 @@ suite keyed 25 '--seconds 7 --warm-up 2 --first-warm-up 120' "$brief" \
   --only=keyed-{1000p,delivery}=millrace-kafka,kafka
 suite workloads 15 '--seconds 5 --warm-up 2 --first-warm-up 120' "$brief --megabytes 100" \
   --systems millrace-kafka,kafka,nats --scenarios transactions,queues
+suite fairness 6 '' '--seconds 1 --messages 200000' fairness
 suite failover 6 '--faults crash,freeze' '--faults crash' failover --seconds 20
 suite launch 1 '' '' launch
 suite restart 11 '' '--partitions 20' restart
