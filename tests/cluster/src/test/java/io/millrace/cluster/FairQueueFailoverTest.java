@@ -3,31 +3,30 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.millrace.client.MillraceClient;
+import io.millrace.testing.Await;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import java.time.Duration;
-import java.util.List;
-import java.util.Map;
-import java.util.ArrayList;
-import io.millrace.client.MillraceClient;
-import io.millrace.testing.Await;
-import java.util.stream.IntStream;
-import java.nio.charset.StandardCharsets;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.nio.file.Path;
-import java.util.BitSet;
-import java.util.HashSet;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.concurrent.Future;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-
 
 /** Checks priorities and fairness with Kafka's clients, behind a large backlog and through the loss of the coordinator. */
 @Tag("slow")
@@ -56,7 +55,9 @@ class FairQueueFailoverTest {
             try (var producer = producer(cluster);
                     var consumer = consumer(cluster, 100)) {
                 send(producer, NOISY, false, BACKLOG, 0, 1, 2);
-                Await.until("the group has scanned the backlog", () -> !poll(consumer).isEmpty() && isScanned(cluster));
+                Await.until(
+                        "the group has scanned the backlog",
+                        () -> !poll(consumer).isEmpty() && isScanned(cluster));
                 checkOvertaking(cluster, producer, consumer);
 
                 // If each broker filled its requests, the noisy tenant would get over five times the share of a or b.
@@ -75,8 +76,10 @@ class FairQueueFailoverTest {
                 while (delivered.cardinality() < tenants.size()) {
                     take(consumer);
                 }
-                Await.until("all messages are finished", () -> poll(consumer).isEmpty()
-                        && client.queueAdmin().groupTotals(JOBS).backlog() == 0);
+                Await.until(
+                        "all messages are finished",
+                        () -> poll(consumer).isEmpty()
+                                && client.queueAdmin().groupTotals(JOBS).backlog() == 0);
             }
             assertThat(confirmed.cardinality()).isGreaterThan(BACKLOG);
             assertThat(client.queueAdmin().describeGroup(JOBS).partitions())
@@ -90,7 +93,14 @@ class FairQueueFailoverTest {
                 .forEach(i -> Await.untilAsserted(() -> client.admin().transferLeader(JOBS, i, i + 1)));
         // The messages that were leased through the killed broker return when their leases expire.
         Map<String, String> settings = Map.of(
-                "priority", "headers.urgent == \"1\" ? 9 : 0", "fairness.key", "json.tenant", "lease.ms", "10000", "max.retries", "100");
+                "priority",
+                "headers.urgent == \"1\" ? 9 : 0",
+                "fairness.key",
+                "json.tenant",
+                "lease.ms",
+                "10000",
+                "max.retries",
+                "100");
         Await.untilAsserted(() -> client.queueAdmin().alterGroup(JOBS, settings));
     }
 
@@ -103,11 +113,15 @@ class FairQueueFailoverTest {
         send(producer, "quiet", false, 60, 0, 1, 2);
         Await.until("the group has scanned the new messages", () -> isScanned(cluster));
         int before = delivered.cardinality();
-        Await.until("the new messages are delivered", () -> !poll(consumer).isEmpty() && delivered.nextClearBit(first) == tenants.size());
+        Await.until(
+                "the new messages are delivered",
+                () -> !poll(consumer).isEmpty() && delivered.nextClearBit(first) == tenants.size());
 
         System.out.println("OVERTAKE " + (delivered.cardinality() - before) + " " + before);
         assertThat(delivered.cardinality() - before).as("deliveries until then").isLessThan(10_000);
-        assertThat(BACKLOG - delivered.get(0, BACKLOG).cardinality()).as("overtaken messages").isGreaterThan(WINDOW);
+        assertThat(BACKLOG - delivered.get(0, BACKLOG).cardinality())
+                .as("overtaken messages")
+                .isGreaterThan(WINDOW);
     }
 
     private void checkEqualShares(KafkaShareConsumer<String, String> consumer) {
@@ -143,7 +157,8 @@ class FairQueueFailoverTest {
         return parts.findValues("backlog").stream().mapToLong(JsonNode::asLong).sum();
     }
 
-    private void send(KafkaProducer<String, String> producer, String tenant, boolean urgent, int count, int... partitions)
+    private void send(
+            KafkaProducer<String, String> producer, String tenant, boolean urgent, int count, int... partitions)
             throws Exception {
         List<Future<?>> results = new ArrayList<>();
         String value = "{\"tenant\":\"" + tenant + "\"}";

@@ -1,6 +1,5 @@
 package io.millrace.cli;
 
-import java.util.HashSet;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,6 +31,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -66,10 +66,10 @@ class TieredReadersTest {
     private static final long TIME = System.currentTimeMillis() - 60_000;
     private static final int WIDE = 9;
     private static final Map<String, String> TIERED = Map.of(
-                "remote.storage.enable", "true",
-                "remote.upload.interval.ms", "1000",
-                "local.retention.bytes", "0",
-                "segment.ms", "1");
+            "remote.storage.enable", "true",
+            "remote.upload.interval.ms", "1000",
+            "local.retention.bytes", "0",
+            "segment.ms", "1");
 
     /** Each partition has "kept", a commit marker, "aborted" and an abort marker in the store, and "tail" on disk. */
     private static final long TAIL = 4;
@@ -174,7 +174,8 @@ class TieredReadersTest {
 
         try (var queue = client.queue("lanes", "lanes")) {
             List<Long> offsets = new ArrayList<>();
-            take(2, () -> queue.receive(2, POLL)).forEach(it -> offsets.add(it.record().offset()));
+            take(2, () -> queue.receive(2, POLL))
+                    .forEach(it -> offsets.add(it.record().offset()));
             assertThat(offsets).containsExactly(0L, count - 1L);
 
             client.queueAdmin().alterGroup("lanes", Map.of("fairness.max.leases", "0"));

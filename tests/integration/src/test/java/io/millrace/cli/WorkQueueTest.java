@@ -1,6 +1,5 @@
 package io.millrace.cli;
 
-import java.util.stream.IntStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -37,6 +36,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -114,7 +114,9 @@ class WorkQueueTest {
         try (QueueConsumer queue = client.queue("blocked", "blocked")) {
             QueueMessage blocker = queue.receive(1, WAIT).get(0);
             assertThat(valueOf(blocker)).isEqualTo("0");
-            assertThat(queue.receive(1, Await.TIMEOUT)).map(WorkQueueTest::valueOf).containsExactly("other");
+            assertThat(queue.receive(1, Await.TIMEOUT))
+                    .map(WorkQueueTest::valueOf)
+                    .containsExactly("other");
             blocker.ack().join();
             assertThat(queue.receive(1, WAIT)).map(WorkQueueTest::valueOf).containsExactly("1");
         }

@@ -1,45 +1,36 @@
 package io.millrace.benchmarks.paired;
 
-import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.KafkaShareConsumer;
-import org.apache.kafka.clients.producer.KafkaProducer;
-import org.apache.kafka.clients.producer.ProducerRecord;
-import java.time.Duration;
-import java.util.List;
-import java.util.Map;
-import java.util.ArrayList;
-import io.millrace.client.MillraceClient;
-import io.millrace.testing.Await;
-import java.util.stream.IntStream;
-import java.nio.charset.StandardCharsets;
-import io.millrace.benchmarks.cluster.PollingThread;
+import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.benchmarks.machine.ProcessUsage;
+import io.millrace.benchmarks.paired.ShareConsumers.Load;
 import io.millrace.benchmarks.servers.MillraceCluster;
 import io.millrace.benchmarks.servers.ServerCluster;
-import io.millrace.benchmarks.machine.ProcessUsage;
-import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.client.MillraceClient;
+import io.millrace.testing.Await;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
-import java.util.function.BooleanSupplier;
-import java.util.stream.Stream;
-import java.nio.ByteBuffer;
+import java.util.stream.IntStream;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SynchronizedHistogram;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.header.Header;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import org.jspecify.annotations.Nullable;
-import io.millrace.benchmarks.paired.ShareConsumers.Load;
-
 
 /** The command {@code bin/bench fairness}. Each run has a new share group, which reads its topic from the start. */
 @Command(
@@ -84,7 +75,8 @@ final class FairnessBenchMain extends PairedBench {
     @Override
     void measure() throws Exception {
         cluster = startCluster("", newDirectory());
-        client = closeLater(MillraceClient.builder().bootstrap(cluster.bootstrap()).build());
+        client = closeLater(
+                MillraceClient.builder().bootstrap(cluster.bootstrap()).build());
         client.admin().createTopic(BACKLOG, PARTITIONS, ServerCluster.COUNT);
         client.admin().createTopic(INTERLEAVED, PARTITIONS, ServerCluster.COUNT);
         Random random = new Random(1);
@@ -191,7 +183,12 @@ final class FairnessBenchMain extends PairedBench {
         void send(long dueNanos) {
             int partition = pairs++ % PARTITIONS;
             for (var probe : List.of(job(BACKLOG, partition, 0, true), job(BACKLOG, partition, TENANTS, false))) {
-                probe.headers().add("due", ByteBuffer.allocate(Long.BYTES).putLong(dueNanos).array());
+                probe.headers()
+                        .add(
+                                "due",
+                                ByteBuffer.allocate(Long.BYTES)
+                                        .putLong(dueNanos)
+                                        .array());
                 var unused = producer.send(probe); // After a failure, await() times out.
             }
         }
@@ -213,7 +210,8 @@ final class FairnessBenchMain extends PairedBench {
         @Override
         public void accept(ConsumerRecord<byte[], byte[]> record) {
             Header due = record.headers().lastHeader("due");
-            long dueNanos = due == null ? createdNanos : ByteBuffer.wrap(due.value()).getLong();
+            long dueNanos =
+                    due == null ? createdNanos : ByteBuffer.wrap(due.value()).getLong();
             if (dueNanos - createdNanos > 0) {
                 (tenant(record) == 0 ? urgent : other).recordValue(Math.max(0, System.nanoTime() - dueNanos));
             }
@@ -260,7 +258,8 @@ final class FairnessBenchMain extends PairedBench {
                 Map.of("bootstrap.servers", cluster.bootstrap()), new ByteArraySerializer(), new ByteArraySerializer());
     }
 
-    private static ProducerRecord<byte[], byte[]> job(String topic, @Nullable Integer partition, int tenant, boolean urgent) {
+    private static ProducerRecord<byte[], byte[]> job(
+            String topic, @Nullable Integer partition, int tenant, boolean urgent) {
         var record = new ProducerRecord<byte[], byte[]>(topic, partition, null, VALUES.get(tenant));
         if (urgent) {
             record.headers().add("urgent", new byte[] {'1'});

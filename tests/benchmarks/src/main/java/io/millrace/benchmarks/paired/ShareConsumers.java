@@ -1,44 +1,17 @@
 package io.millrace.benchmarks.paired;
 
-import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.KafkaShareConsumer;
-import org.apache.kafka.clients.producer.KafkaProducer;
-import org.apache.kafka.clients.producer.ProducerRecord;
-import java.time.Duration;
+import io.millrace.benchmarks.cluster.PollingThread;
+import io.millrace.testing.Await;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.ArrayList;
-import io.millrace.client.MillraceClient;
-import io.millrace.testing.Await;
-import java.util.stream.IntStream;
-import java.nio.charset.StandardCharsets;
-import io.millrace.benchmarks.cluster.PollingThread;
-import io.millrace.benchmarks.servers.MillraceCluster;
-import io.millrace.benchmarks.servers.ServerCluster;
-import io.millrace.benchmarks.machine.ProcessUsage;
-import io.millrace.benchmarks.cluster.BenchMain;
-import java.util.HashMap;
-import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicLongArray;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import java.util.function.IntFunction;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
-import java.nio.ByteBuffer;
-import org.HdrHistogram.Histogram;
-import org.HdrHistogram.SynchronizedHistogram;
-import org.apache.kafka.common.header.Header;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
-import org.apache.kafka.common.serialization.ByteArraySerializer;
-import picocli.CommandLine;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
-import org.jspecify.annotations.Nullable;
-
 
 /** Kafka share consumers of one group. Each polls, works, acknowledges, and waits for the confirmation. */
 final class ShareConsumers implements AutoCloseable {
@@ -52,10 +25,12 @@ final class ShareConsumers implements AutoCloseable {
     private final AtomicLong acknowledged = new AtomicLong();
 
     /** Starts the consumers, which call the handler concurrently. */
-    ShareConsumers(String bootstrap, String topic, String group, Load load, Consumer<ConsumerRecord<byte[], byte[]>> handler) {
+    ShareConsumers(
+            String bootstrap, String topic, String group, Load load, Consumer<ConsumerRecord<byte[], byte[]>> handler) {
         Map<String, Object> settings =
                 Map.of("bootstrap.servers", bootstrap, "group.id", group, "max.poll.records", load.messagesMax());
-        var consumers = Stream.generate(() -> new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer()))
+        var consumers = Stream.generate(() ->
+                        new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer()))
                 .limit(load.consumers())
                 .toList();
         startNanos = System.nanoTime();
