@@ -11,10 +11,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Future;
 import java.util.stream.IntStream;
@@ -28,7 +26,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Checks priorities and fairness with Kafka's clients, behind a large backlog and through the loss of the coordinator. */
+/** Checks priorities and fairness with Kafka's clients, behind a large backlog and through a failover. */
 @Tag("slow")
 class FairQueueFailoverTest {
     /** The name of the topic and of the group. */
@@ -68,7 +66,7 @@ class FairQueueFailoverTest {
                 checkEqualShares(consumer);
 
                 cluster.kill(client.queueAdmin().describeGroup(JOBS).coordinator());
-                awaitAllPartitions(consumer);
+                awaitAllPartitions(producer, consumer);
                 checkOvertaking(cluster, producer, consumer);
                 checkEqualShares(consumer);
             }
@@ -113,11 +111,8 @@ class FairQueueFailoverTest {
         send(producer, "quiet", false, 60, 0, 1, 2);
         Await.until("the group has scanned the new messages", () -> isScanned(cluster));
         int before = delivered.cardinality();
-        Await.until(
-                "the new messages are delivered",
-                () -> !poll(consumer).isEmpty() && delivered.nextClearBit(first) == tenants.size());
+        awaitDelivered(consumer, first);
 
-        System.out.println("OVERTAKE " + (delivered.cardinality() - before) + " " + before);
         assertThat(delivered.cardinality() - before).as("deliveries until then").isLessThan(10_000);
         assertThat(BACKLOG - delivered.get(0, BACKLOG).cardinality())
                 .as("overtaken messages")
@@ -129,19 +124,23 @@ class FairQueueFailoverTest {
         for (int end = delivered.cardinality() + 4 * SHARE; delivered.cardinality() < end; ) {
             take(consumer).forEach(record -> shares.merge(tenants.get(id(record)), 1, Integer::sum));
         }
-        System.out.println("SHARES " + shares);
         assertThat(List.of(NOISY, "a", "b", "c")).allSatisfy(tenant -> assertThat(shares.get(tenant))
                 .as("%s in %s", tenant, shares)
                 .isCloseTo(SHARE, withinPercentage(30)));
     }
 
-    /** Only a confirmation shows that the consumer has found a new leader, because it buffers records of the old one. */
-    private void awaitAllPartitions(KafkaShareConsumer<String, String> consumer) {
-        Set<Integer> partitions = new HashSet<>();
-        Await.until("each partition has confirmed an acknowledgement", () -> {
-            poll(consumer).stream().filter(it -> confirmed.get(id(it))).forEach(it -> partitions.add(it.partition()));
-            return partitions.size() == PARTITIONS;
-        });
+    /** Waits until the clients have found the new leaders, so that no count includes the failover itself. */
+    private void awaitAllPartitions(KafkaProducer<String, String> producer, KafkaShareConsumer<String, String> consumer)
+            throws Exception {
+        int first = tenants.size();
+        send(producer, "marker", false, PARTITIONS, 0, 1, 2);
+        awaitDelivered(consumer, first);
+    }
+
+    private void awaitDelivered(KafkaShareConsumer<String, String> consumer, int firstId) {
+        Await.until(
+                "the new messages are delivered",
+                () -> !poll(consumer).isEmpty() && delivered.nextClearBit(firstId) == tenants.size());
     }
 
     /** The levels count only what the group has scanned, and the partitions count the whole log. */
