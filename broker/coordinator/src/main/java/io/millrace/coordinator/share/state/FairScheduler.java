@@ -4,6 +4,7 @@ import io.millrace.coordinator.share.state.FlowIndex.Flow;
 import io.millrace.coordinator.share.state.FlowIndex.Level;
 import io.millrace.coordinator.share.state.FlowIndex.Stock;
 import io.millrace.protocol.PartitionKey;
+import java.util.List;
 import java.util.OptionalInt;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -72,7 +73,7 @@ final class FairScheduler {
                     break;
                 }
                 Stock oldest = oldest(flow, reachable);
-                if (oldest != null) {
+                if (oldest != null && !neglectsOlder(oldest)) {
                     return oldest;
                 } else if (!yields() && oldest(flow, servedElsewhere) != null) {
                     virtualTimeMax = flow.virtualTime + messagesMax;
@@ -81,6 +82,24 @@ final class FairScheduler {
             }
             return null;
         }
+    }
+
+    /** A flow could otherwise get its whole share from one broker, and never its older messages on a busier one. */
+    private boolean neglectsOlder(Stock next) {
+        long dueTime = next.flow.virtualTime - stockLagMax(next.flow);
+        for (Stock other : next.flow.stocks.values()) {
+            if (other.virtualTime < dueTime
+                    && !other.deliverable.isEmpty()
+                    && other.deliverable.first().compareTo(next.deliverable.first()) < 0
+                    && servedElsewhere.test(other.partition)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private long stockLagMax(Flow flow) {
+        return (long) LAG_REQUESTS_MAX * messagesMax * flow.stocks.size();
     }
 
     private static @Nullable Stock oldest(Flow flow, Predicate<PartitionKey> wanted) {
@@ -155,16 +174,24 @@ final class FairScheduler {
             long start = Math.max(stock.flow.virtualTime, level.virtualTime - (long) LAG_REQUESTS_MAX * messagesMax);
             level.virtualTime = Math.max(level.virtualTime, start);
             index.setVirtualTime(stock.flow, start + taken);
+            // A partition is entitled to half of an equal part.
+            stock.virtualTime = Math.min(
+                    start + taken,
+                    Math.max(stock.virtualTime, start - stockLagMax(stock.flow))
+                            + 2L * taken * stock.flow.stocks.size());
             served += taken;
         }
         return served;
     }
 
     private int take(Stock stock, int countMax, LeaseBatch batch) {
-        int limit = Math.min(countMax, Math.min(stock.deliverable.size(), batch.freeLeases(stock.partition)));
+        int limit = Math.min(countMax, batch.freeLeases(stock.partition));
+        List<TrackedMessage> next = batch.isProbe
+                ? List.of(stock.deliverable.last())
+                : stock.deliverable.stream().limit(limit).toList();
         int taken = 0;
-        for (; taken < limit && stock.flow.isReady; taken++) {
-            TrackedMessage message = batch.isProbe ? stock.deliverable.last() : stock.deliverable.first();
+        for (; taken < next.size() && stock.flow.isReady; taken++) {
+            TrackedMessage message = next.get(taken);
             if (!batch.add(message)) {
                 break;
             }

@@ -76,14 +76,18 @@ final class FlowIndex {
     static final class Stock {
         final Flow flow;
         final PartitionKey partition;
-        final NavigableSet<TrackedMessage> deliverable = new TreeSet<>();
+        final MessageMap deliverable = new MessageMap();
 
         /** Common to the stocks of the partition. */
         final int[] deliverableByLevel;
 
         int tracked;
 
+        /** The virtual time of the flow up to which this partition has had its part of the flow's share. */
+        long virtualTime;
+
         Stock(Flow flow, PartitionKey partition, int[] deliverableByLevel) {
+            this.virtualTime = flow.virtualTime;
             this.flow = flow;
             this.partition = partition;
             this.deliverableByLevel = deliverableByLevel;
@@ -151,8 +155,14 @@ final class FlowIndex {
     /** Idempotent, like {@link #setLastAttempt}. */
     void setDeliverable(TrackedMessage message, boolean deliverable) {
         Stock stock = stockOf(message);
-        if (deliverable ? stock.deliverable.add(message) : stock.deliverable.remove(message)) {
-            int change = deliverable ? 1 : -1;
+        int before = stock.deliverable.size();
+        if (deliverable) {
+            stock.deliverable.put(message.sequence(), message);
+        } else {
+            stock.deliverable.delete(message.sequence());
+        }
+        int change = stock.deliverable.size() - before;
+        if (change != 0) {
             stock.flow.deliverable += change;
             stock.deliverableByLevel[stock.flow.level] += change;
             levels.get(stock.flow.level).deliverable += change;

@@ -70,13 +70,14 @@ final class LanePlanner {
                     .forEach(offset -> entries.add(new Entry(offset, head)));
             classifies |= lane.id.kind() != Kind.FLOW;
         }
-        entries.sort(Comparator.comparingLong(Entry::offset));
+        // The entries stay grouped by lane, which gives each flow adjacent sequences.
+        List<Long> offsets = entries.stream().map(Entry::offset).sorted().toList();
         inFlight.put(partition, new Rescan(entries, context.nowMillis));
         return Optional.of(new ShareEffect.Scan(
                 state.name,
                 ++context.lastEffectId,
                 partition,
-                entries.get(0).offset(),
+                offsets.get(0),
                 /* redrivenTopicId= */ 0,
                 /* filter= */ "",
                 entries.size(),
@@ -86,7 +87,7 @@ final class LanePlanner {
                 state.settings.readCommitted(),
                 /* sinceMillis= */ 0,
                 classifies ? state.settings.classification() : Classification.NONE,
-                entries.stream().map(Entry::offset).toList()));
+                offsets));
     }
 
     private boolean isBelow(double targets, Lane lane, ShareWindow window) {

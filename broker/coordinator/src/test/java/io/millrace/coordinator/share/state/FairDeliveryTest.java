@@ -276,6 +276,19 @@ class FairDeliveryTest {
         assertThat(decision.deferral()).isEmpty();
     }
 
+    @Test
+    void tenantIsAlsoServedFromThePartitionThatItSharesWithOthers() {
+        produce(0, 30_000, i -> new Job(0, "t" + i % 3, 0));
+        produce(1, 30_000, i -> new Job(0, "t0", 0));
+        join();
+        List<Job> shared = new ArrayList<>();
+        for (int i = 0; i < 400; i++) {
+            settle(acquire(20, 1), Action.ACKNOWLEDGE);
+            shared.addAll(settle(acquire(20, 0), Action.ACKNOWLEDGE));
+        }
+        assertThat(count(shared, Job::tenant).get("t0")).isGreaterThan(400);
+    }
+
     private void produce(int partition, int count, IntFunction<Job> job) {
         for (int i = 0; i < count; i++) {
             partitions.get(partition).add(job.apply(i));
