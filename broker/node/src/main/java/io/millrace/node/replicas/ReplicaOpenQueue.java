@@ -22,6 +22,11 @@ public final class ReplicaOpenQueue {
     /** The limit on the replicas that were opened in the background, and know no leader yet. */
     static final int OPENING_MAX = 256;
 
+    /** The limit starts here, and grows as replicas open. A cold JVM needs seconds for the full number. */
+    static final int OPENING_MIN = 16;
+
+    private static final double GROWTH_PER_LEADER = 0.25;
+
     /** A replica that has failed, or has no majority, gives up its place after this time. */
     static final long OPENING_MILLIS_MAX = 3_000;
 
@@ -47,13 +52,14 @@ public final class ReplicaOpenQueue {
     private final Set<ReplicaId> started = new HashSet<>();
     private final Map<ReplicaId, Long> openingSinceMillis = new HashMap<>();
 
+    private double places = OPENING_MIN;
     private long burstStartMillis;
     private long burstEndMillis = Long.MIN_VALUE;
 
     /** Records that one update of the metadata has created, altered or deleted this many topics. */
     synchronized void onTopicsChanged(int topics, long nowMillis) {
         // A slow controller commits a large request in small updates, but still faster than their replicas open.
-        boolean isBehind = isPaused(nowMillis) || openingSinceMillis.size() > OPENING_MAX / 8;
+        boolean isBehind = isPaused(nowMillis) || openingSinceMillis.size() >= OPENING_MIN;
         if (topics > (isBehind ? 0 : BURST_TOPICS)) {
             burstStartMillis = nowMillis < burstEndMillis ? burstStartMillis : nowMillis;
             burstEndMillis = nowMillis + PAUSE_MILLIS;
@@ -91,13 +97,18 @@ public final class ReplicaOpenQueue {
 
     /** Frees the place of a replica that has found its leader. */
     public synchronized void onLeaderKnown(ReplicaId replica) {
-        openingSinceMillis.remove(replica);
+        if (openingSinceMillis.remove(replica) != null) {
+            places += GROWTH_PER_LEADER;
+        }
     }
 
     /** @param open opens a replica without blocking, or returns false if none can be opened yet */
     synchronized void openNext(long nowMillis, Predicate<ReplicaId> open) {
+        int before = openingSinceMillis.size();
         openingSinceMillis.values().removeIf(since -> nowMillis - since >= OPENING_MILLIS_MAX);
-        while (!queued.isEmpty() && openingSinceMillis.size() < OPENING_MAX && open.test(queued.first())) {
+        // Replicas that only wait cost no CPU time, so the limit doubles.
+        places = Math.min(OPENING_MAX, places + before - openingSinceMillis.size());
+        while (!queued.isEmpty() && openingSinceMillis.size() < (int) places && open.test(queued.first())) {
             ReplicaId replica = queued.pollFirst();
             if (!started.contains(replica)) {
                 openingSinceMillis.put(replica, nowMillis);

@@ -2,6 +2,7 @@ package io.millrace.node.replicas;
 
 import static io.millrace.node.replicas.ReplicaOpenQueue.OPENING_MAX;
 import static io.millrace.node.replicas.ReplicaOpenQueue.OPENING_MILLIS_MAX;
+import static io.millrace.node.replicas.ReplicaOpenQueue.OPENING_MIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.routing.ReplicaId;
@@ -23,20 +24,26 @@ class ReplicaOpenQueueTest {
 
     @Test
     void nextReplicaOpensWhenAnotherHasFoundItsLeader() {
-        assertThat(opened(0)).hasSize(OPENING_MAX);
+        assertThat(opened(0)).hasSize(OPENING_MIN);
         assertThat(opened(1)).isEmpty();
 
         queue.onLeaderKnown(orders(7));
 
-        assertThat(opened(2)).containsExactly(orders(OPENING_MAX));
+        assertThat(opened(2)).containsExactly(orders(OPENING_MIN));
     }
 
     @Test
     void replicasWithoutAMajorityDoNotBlockTheOthers() {
-        for (int round = 0; round < 3; round++) {
-            assertThat(opened(round * OPENING_MILLIS_MAX)).hasSize(OPENING_MAX);
-        }
+        assertThat(IntStream.range(0, 7)
+                        .map(round -> opened(round * OPENING_MILLIS_MAX).size()))
+                .containsExactly(16, 32, 64, 128, 256, 256, 16);
         assertThat(queue.isEmpty()).isTrue();
+    }
+
+    @Test
+    void limitGrowsAsReplicasFindTheirLeaders() {
+        opened(0).forEach(queue::onLeaderKnown);
+        assertThat(opened(1)).hasSize(20);
     }
 
     @Test
@@ -54,7 +61,7 @@ class ReplicaOpenQueueTest {
         queue.onStarted(orders(0));
 
         assertThat(queue.isWaiting(orders(0))).isFalse();
-        assertThat(opened(0)).hasSize(OPENING_MAX + 1);
+        assertThat(opened(0)).hasSize(OPENING_MIN + 1);
     }
 
     @Test
