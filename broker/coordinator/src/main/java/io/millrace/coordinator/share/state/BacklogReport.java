@@ -7,8 +7,10 @@ import io.millrace.protocol.v1.FairnessKeyBacklog;
 import io.millrace.protocol.v1.PriorityBacklog;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -30,12 +32,21 @@ public record BacklogReport(List<PriorityBacklog> levels, List<FairnessKeyBacklo
         }
         Map<Integer, FairnessKeyBacklog.Builder> levels = new TreeMap<>(Comparator.reverseOrder());
         Map<String, FairnessKeyBacklog.Builder> keys = new HashMap<>();
+        // A restore adds messages before their cursors, and only the topics of cursors decide who may see the report.
+        Set<Long> topicIds = new HashSet<>();
+        state.cursors.keySet().forEach(partition -> topicIds.add(partition.topicId()));
         for (TrackedMessage message : state.messages) {
+            if (!topicIds.contains(message.stored.getTopicId())) {
+                continue;
+            }
             long ageMillis = nowMillis - message.stored.getTimestampMillis();
             add(levels, message.stored.getLevel(), 1, 0, ageMillis);
             add(keys, message.stored.getFairnessKey(), 1, message.status() == Status.LEASED ? 1 : 0, ageMillis);
         }
         for (Lane.Chunk chunk : state.lanes.chunks()) {
+            if (!topicIds.contains(chunk.header.getTopicId())) {
+                continue;
+            }
             long ageMillis = nowMillis - chunk.timestampMillis;
             add(levels, chunk.header.getLevel(), chunk.offsets.count(), 0, ageMillis);
             if (chunk.header.getKind() != Kind.LEVEL) {
