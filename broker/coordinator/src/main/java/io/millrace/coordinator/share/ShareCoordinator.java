@@ -11,6 +11,7 @@ import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.coordinator.schema.SchemaResolver;
+import io.millrace.coordinator.share.state.BacklogReport;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.coordinator.share.state.ShareMessages;
@@ -31,6 +32,7 @@ import java.util.function.LongSupplier;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 
 /** The definition of the share coordinator for the coordinator runtime. Thread-safe. */
 public final class ShareCoordinator
@@ -77,6 +79,11 @@ public final class ShareCoordinator
     /** Returns the sum of one figure over this broker's coordinators. */
     public int total(ToIntFunction<ShareStateMachine.Load> figure) {
         return loaded.stream().map(ShareStateMachine::load).mapToInt(figure).sum();
+    }
+
+    /** Returns the backlogs of this broker's groups, which are up to 5 s old. */
+    public Stream<BacklogReport> backlogs() {
+        return loaded.stream().flatMap(machine -> machine.load().backlogs().stream());
     }
 
     @Override

@@ -4,12 +4,19 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.millrace.coordinator.share.ShareCoordinator;
+import io.millrace.coordinator.share.state.BacklogReport;
+import io.millrace.coordinator.share.state.Classification;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareStateMachine;
+import io.millrace.protocol.v1.FairnessKeyBacklog;
+import io.millrace.protocol.v1.PriorityBacklog;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** The metrics of a broker's share coordinators. Thread-safe. */
 public final class ShareMeters {
@@ -23,8 +30,8 @@ public final class ShareMeters {
                     outcome,
                     Counter.builder("millrace.share.messages")
                             .description("Messages of the share groups that this broker coordinates. The outcome is"
-                                    + " delivered, acknowledged, retried, dead_lettered, discarded, redriven, lost or"
-                                    + " filter_failed.")
+                                    + " delivered, acknowledged, retried, dead_lettered, discarded, redriven, lost,"
+                                    + " filter_failed, priority_failed or fairness_key_failed.")
                             .tag("outcome", outcome.name().toLowerCase(Locale.ROOT))
                             .register(registry));
         }
@@ -36,13 +43,58 @@ public final class ShareMeters {
 
     public void registerGauges(ShareCoordinator shares) {
         Gauge.builder("millrace.share.tracked.messages", () -> shares.total(ShareStateMachine.Load::tracked))
-                .description("Unfinished messages that this broker's share coordinators track in memory.")
+                .description("Unfinished messages that this broker's share coordinators track in memory, plus"
+                        + " the memory of their lanes in units of one message.")
                 .register(registry);
         Gauge.builder("millrace.share.leased.messages", () -> shares.total(ShareStateMachine.Load::leased))
                 .description("Messages that this broker's share coordinators have leased to consumers.")
                 .register(registry);
         Gauge.builder("millrace.share.paused.groups", () -> shares.total(ShareStateMachine.Load::pausedGroups))
                 .description("Share groups of this broker that their circuit breaker has paused.")
+                .register(registry);
+        registerBacklogs(shares::backlogs);
+    }
+
+    /** No label has a group or a key. Their number is unbounded, and a key is a part of a record. */
+    void registerBacklogs(Supplier<Stream<BacklogReport>> reports) {
+        for (int level = 0; level < Classification.LEVELS; level++) {
+            registerLevel(reports, level);
+        }
+        for (int rank = 1; rank <= BacklogReport.KEYS_MAX; rank++) {
+            registerRank(reports, rank);
+        }
+    }
+
+    private void registerLevel(Supplier<Stream<BacklogReport>> reports, int level) {
+        Supplier<Stream<PriorityBacklog>> groups =
+                () -> reports.get().flatMap(report -> report.levels().stream()).filter(it -> it.getLevel() == level);
+        Supplier<Number> messages =
+                () -> groups.get().mapToLong(PriorityBacklog::getBacklog).sum();
+        Supplier<Number> ageSeconds = () ->
+                groups.get().mapToLong(PriorityBacklog::getOldestAgeMillis).reduce(0, Math::max) / 1000.0;
+        Gauge.builder("millrace.share.level.backlog.messages", messages)
+                .description("Scanned, unfinished messages of this broker's share groups that have priorities.")
+                .tag("level", Integer.toString(level))
+                .register(registry);
+        Gauge.builder("millrace.share.level.oldest.age.seconds", ageSeconds)
+                .description("Age of the oldest scanned, unfinished message in this broker's share groups that"
+                        + " have priorities, or 0.")
+                .tag("level", Integer.toString(level))
+                .register(registry);
+    }
+
+    private void registerRank(Supplier<Stream<BacklogReport>> reports, int rank) {
+        Supplier<Number> messages = () -> reports.get()
+                .flatMap(report -> report.largestKeys().stream())
+                .map(FairnessKeyBacklog::getBacklog)
+                .sorted(Comparator.reverseOrder())
+                .skip(rank - 1L)
+                .findFirst()
+                .orElse(0L);
+        Gauge.builder("millrace.share.key.backlog.messages", messages)
+                .description("Scanned, unfinished messages of the ten largest fairness keys in this broker's"
+                        + " share groups. Rank 1 is the largest.")
+                .tag("rank", Integer.toString(rank))
                 .register(registry);
     }
 }
