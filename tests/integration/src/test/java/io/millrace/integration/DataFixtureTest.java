@@ -109,6 +109,7 @@ class DataFixtureTest {
             if (level < FeatureRange.COMMIT_PAUSE) {
                 checkBackupWithoutPause(cluster, client, backup);
             }
+            checkFairQueueSettings(client, level);
             checkTiering(client, level);
             checkQuotas(client, level);
         }
@@ -131,6 +132,18 @@ class DataFixtureTest {
                 new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
         MillraceCli.run(console, "backup", "create", "--to", backup.toString(), "-b", cluster.bootstrap());
         assertThat(out.toString(UTF_8)).contains("can be partial", "features upgrade", "created restore point 1");
+    }
+
+    private static void checkFairQueueSettings(MillraceClient client, int level) {
+        Map<String, String> settings =
+                Map.of("priority", "9", "priority.strict", "true", "fairness.key", "key", "fairness.max.leases", "1");
+        if (level < FeatureRange.LANES) {
+            settings.forEach((name, value) -> assertThatThrownBy(
+                            () -> client.queueAdmin().alterGroup("workers", Map.of(name, value)))
+                    .hasMessageContainingAll(name + " needs feature level 3", "features upgrade"));
+        } else {
+            assertThat(client.queueAdmin().alterGroup("workers", settings)).containsAllEntriesOf(settings);
+        }
     }
 
     private static void checkQuotas(MillraceClient client, int level) {

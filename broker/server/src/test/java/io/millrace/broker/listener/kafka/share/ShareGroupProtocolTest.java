@@ -124,6 +124,29 @@ class ShareGroupProtocolTest {
     }
 
     @Test
+    void expressionsAreGroupConfigs() throws Exception {
+        var group = new ConfigResource(ConfigResource.Type.GROUP, "expressions");
+        Map<String, String> configs = Map.of(
+                "priority",
+                "headers.urgent in [\"1\", 'a=b,c'] ? 9 : 0",
+                "priority.strict",
+                "true",
+                "fairness.key",
+                "json.tenant",
+                "fairness.max.leases",
+                "5");
+        for (var config : configs.entrySet()) {
+            set(group.name(), config.getKey(), config.getValue());
+        }
+
+        assertThat(admin.describeConfigs(List.of(group)).all().get())
+                .hasEntrySatisfying(
+                        group,
+                        found -> configs.forEach((name, value) ->
+                                assertThat(found.get(name).value()).isEqualTo(value)));
+    }
+
+    @Test
     void messagesAreAcceptedRetriedRenewedAndRedriven() throws Exception {
         fill("jobs", "accept", "release", "reject");
         set("jobs", "dead.letters", "true");
