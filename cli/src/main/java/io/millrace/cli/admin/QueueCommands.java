@@ -20,6 +20,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -64,9 +65,9 @@ public final class QueueCommands extends CommandGroup {
                         totals.<Object>map(ShareGroupTotals::backlog).orElse("?"),
                         totals.map(ListAll::oldest).orElse("?"),
                         totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"));
-                objects.add(
-                        JsonObject.of(group).rename("name", "group").with("totals", totals.map(it -> JsonObject.of(it)
-                                .rename("oldestAge", "oldestAgeMillis"))));
+                objects.add(JsonObject.of(group)
+                        .rename("name", "group")
+                        .with("totals", totals.map(QueueCommands::withAgeMillis)));
             }
             console.print(json ? JsonObject.of("groups", objects).line() : table.toString());
         }
@@ -134,20 +135,52 @@ public final class QueueCommands extends CommandGroup {
                     + Text.count(group.members().size(), "member", "members")
                     + ", coordinator " + group.coordinator()
                     + (group.paused() ? ", paused by its circuit breaker" : "") + "\n\n"
-                    + (group.partitions().isEmpty() ? "" : partitions + "\n")
+                    + (group.partitions().isEmpty() ? "" : partitions + "\n") + backlogs(group)
                     + (group.members().isEmpty() ? "" : members + "\n")
                     + settingsTable(group.settings());
         }
 
+        private static String backlogs(ShareGroupDescription group) {
+            Table levels = new Table("PRIORITY", "BACKLOG", "OLDEST");
+            for (ShareGroupDescription.LevelBacklog level : group.levels()) {
+                levels.row(level.level(), level.backlog(), ClusterStatus.age(level.oldestAge()));
+            }
+            Table keys = new Table("FAIRNESS-KEY", "BACKLOG", "LEASED", "OLDEST");
+            for (ShareGroupDescription.KeyBacklog key : group.largestKeys()) {
+                // The quotes show blank keys, and keep a producer's key apart from the default key.
+                String label = key.key().isEmpty() ? "(default)" : "'" + Text.printable(key.key()) + "'";
+                keys.row(label, key.backlog(), key.leased(), ClusterStatus.age(key.oldestAge()));
+            }
+            boolean classifies = Stream.of("priority", "fairness.key")
+                    .anyMatch(setting ->
+                            !group.settings().getOrDefault(setting, "").isEmpty());
+            String unscanned =
+                    "Not scanned yet, so in no level or key: " + Text.count(group.unscanned(), "offset", "offsets");
+            return (group.levels().isEmpty() ? "" : levels + "\n")
+                    + (group.largestKeys().isEmpty() ? "" : keys + "\n")
+                    + (classifies && group.unscanned() > 0 ? unscanned + "\n\n" : "");
+        }
+
         private static JsonObject toJson(ShareGroupDescription group) {
-            return JsonObject.of(group).rename("name", "group").order("coordinator", "settings");
+            return JsonObject.of(group)
+                    .rename("name", "group")
+                    .order("coordinator", "settings")
+                    .with("levels", group.levels(), QueueCommands::withAgeMillis)
+                    .with("largestKeys", group.largestKeys(), QueueCommands::withAgeMillis);
         }
     }
 
     @Command(
             name = "configure",
             mixinStandardHelpOptions = true,
-            description = "Create a share group or change its settings, and print all settings.")
+            description = "Create a share group or change its settings, and print all settings.",
+            footer = {
+                "",
+                "To deliver urgent jobs first, and give each tenant an equal share:",
+                "  millrace queue configure jobs \\",
+                "    --config 'priority=headers.urgent == \"1\" ? 9 : 0' \\",
+                "    --config 'fairness.key=json.tenant'"
+            })
     static final class Configure extends ClientCommand {
         @Parameters(paramLabel = "GROUP", description = "Share group.")
         private String name = "";
@@ -210,6 +243,10 @@ public final class QueueCommands extends CommandGroup {
             ErrorCode ignored = ifExists ? ErrorCode.UNKNOWN_GROUP : null;
             Deletion.deleteAll(console, "share group", names, client.queueAdmin()::deleteGroup, ignored);
         }
+    }
+
+    private static JsonObject withAgeMillis(Record backlog) {
+        return JsonObject.of(backlog).rename("oldestAge", "oldestAgeMillis");
     }
 
     private static String settingsTable(Map<String, String> settings) {

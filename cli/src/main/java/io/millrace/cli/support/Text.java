@@ -14,7 +14,8 @@ public final class Text {
 
     /** Replaces the control characters in a name that a client has chosen, because a terminal would interpret them. */
     public static String printable(String name) {
-        return name.replaceAll("\\p{Cc}", "?");
+        // The two ranges change the direction of the text, which could reverse the numbers in the rest of a row.
+        return name.replaceAll("[\\p{Cc}\\x{202A}-\\x{202E}\\x{2066}-\\x{2069}]", "?");
     }
 
     /** Formats a ratio as a percentage, where 1 is 100 %. */

@@ -6,13 +6,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueSettings;
 import io.millrace.protocol.security.SecurityDirectory;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -88,6 +93,27 @@ class CliWithSecurityTest {
                 .contains("no rule matched");
         change("acl remove --principal alice --deny --producer --topic orders");
         cli(0, check);
+    }
+
+    @Test
+    void levelsNeedDescribeAndKeysNeedReadOnAllTopicsOfAQueue() {
+        change("topic create open -p 1");
+        change("topic create closed -p 1");
+        change("user create quinn");
+        change("acl add --principal quinn --consumer --topic open --group jobs");
+        cli(0, "queue configure jobs -s priority=7 -s fairness.key=json.tenant");
+        cli(0, "produce closed", "{\"tenant\":\"secret\"}\n");
+        try (MillraceClient client = cluster.client();
+                QueueConsumer queue = client.queue("jobs", List.of("open", "closed"), QueueSettings.DEFAULT)) {
+            assertThat(queue.receive(1, Await.TIMEOUT)).hasSize(1);
+        }
+        String describe = "queue describe jobs --user quinn";
+
+        assertThat(cli(0, describe)).contains("open-0").doesNotContain("PRIORITY", "secret");
+        change("acl add --principal quinn --operation describe --topic closed");
+        assertThat(cli(0, describe)).contains("PRIORITY").doesNotContain("secret");
+        change("acl add --principal quinn --operation read --topic closed");
+        assertThat(cli(0, describe)).contains("PRIORITY", "secret");
     }
 
     @Test

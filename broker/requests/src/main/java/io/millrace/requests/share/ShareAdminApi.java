@@ -80,7 +80,8 @@ public final class ShareAdminApi {
     /**
      * Returns a group's settings, members and backlog, without the topics that the caller may not describe. Requires
      * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP}. An unavailable partition causes no error, but
-     * its backlog may be too low.
+     * its backlog may be too low. The backlog by level needs {@code DESCRIBE} on all topics of the group, and the
+     * largest keys need {@code READ} on them.
      */
     public CompletionStage<ShareGroupDescription> describeShareGroup(
             DescribeShareGroupRequest request, RequestContext caller) {
@@ -143,6 +144,13 @@ public final class ShareAdminApi {
                 .putAllSettings(new TreeMap<>(group.getSettingsMap()))
                 .setPaused(group.getPaused())
                 .setCoordinator(group.getCoordinator());
+        // Both are sums over all topics. A key is also a part of a record, and an expression can select any part.
+        if (group.getLevelsCount() > 0 && allowsAllTopics(group, Operation.DESCRIBE, caller)) {
+            description.addAllLevels(group.getLevelsList());
+        }
+        if (group.getLargestKeysCount() > 0 && allowsAllTopics(group, Operation.READ, caller)) {
+            description.addAllLargestKeys(group.getLargestKeysList());
+        }
         for (ShareReply.MemberSummary member : group.getMembersList()) {
             List<String> topics = member.getTopicIdsList().stream()
                     .flatMap(id -> visibleName(id, caller).stream())
@@ -164,6 +172,8 @@ public final class ShareAdminApi {
                             List<OldestMessage.Candidate> candidates = new ArrayList<>();
                             partitions.forEach((progress, partition) -> {
                                 description.addPartitions(partition.join());
+                                description.setUnscanned(
+                                        description.getUnscanned() + unscanned(progress, partition.join()));
                                 if (withAge && partition.join().getBacklog() > 0) {
                                     candidates.add(candidate(progress, partition.join(), reader));
                                 }
@@ -173,13 +183,23 @@ public final class ShareAdminApi {
                         Tenant.current().on(backend.executor()));
     }
 
+    /** A topic that this broker does not know counts as denied, because the coordinator may have its messages. */
+    private boolean allowsAllTopics(ShareReply.Described group, Operation operation, RequestContext caller) {
+        return group.getTopicIdsList().stream().allMatch(id -> visibleName(id, caller)
+                .filter(topic -> access.allows(caller, operation, Resource.topic(topic)))
+                .isPresent());
+    }
+
+    private static long unscanned(ShareReply.PartitionProgress progress, ShareGroupPartition partition) {
+        return partition.getBacklog() - progress.getSummary().getBacklog();
+    }
+
     private OldestMessage.Candidate candidate(
             ShareReply.PartitionProgress progress, ShareGroupPartition partition, PartitionReader reader) {
         PartitionKey key = CommonMessages.decode(progress.getPartition());
         long start = partition.getStartOffset();
-        long unread = partition.getBacklog() - progress.getSummary().getBacklog();
         return new OldestMessage.Candidate(
-                progress.getScannedOffset() - start + unread,
+                progress.getScannedOffset() - start + unscanned(progress, partition),
                 () -> reader.read(key, start, 1, OLDEST_READ_BYTES, 0, OldestMessage::timestampOf));
     }
 

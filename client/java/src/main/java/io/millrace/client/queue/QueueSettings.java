@@ -8,7 +8,7 @@ import java.time.Duration;
  *
  * @param workers the number of handler threads; at least 1. Default: 1
  * @param prefetch how many messages to request beyond the demand; at least 0. Prefetching increases throughput, but
- *     withholds messages from other members. Default: 0
+ *     withholds messages from other members. A message with a higher priority does not overtake them. Default: 0
  * @param inFlightMax the maximum number of leased messages; at least 1. A message counts until the broker confirms that
  *     it is settled. Default: 1,000
  * @param processingTimeout how long the application may hold a message; positive. The consumer renews the lease for

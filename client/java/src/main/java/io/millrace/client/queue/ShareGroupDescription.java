@@ -1,6 +1,7 @@
 package io.millrace.client.queue;
 
 import io.millrace.protocol.TopicPartition;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
@@ -13,6 +14,11 @@ import java.util.Map;
  * @param coordinator the id of the broker that coordinates the group
  * @param members the consumers
  * @param partitions the progress in each partition that the caller may describe
+ * @param levels the priority levels that have a backlog, highest first; empty without the setting {@code priority}, or
+ *     if the caller may not describe all topics of the group
+ * @param largestKeys the ten fairness keys with the largest backlogs, largest first; empty without the setting
+ *     {@code fairness.key}, or if the caller may not read all topics of the group
+ * @param unscanned the offsets of the backlog that the group has not scanned yet, and that no level or key counts
  */
 public record ShareGroupDescription(
         String name,
@@ -20,7 +26,30 @@ public record ShareGroupDescription(
         boolean paused,
         int coordinator,
         List<Member> members,
-        List<Progress> partitions) {
+        List<Progress> partitions,
+        List<LevelBacklog> levels,
+        List<KeyBacklog> largestKeys,
+        long unscanned) {
+    /**
+     * Creates a description without levels and keys.
+     *
+     * @param name the group's name
+     * @param settings all settings, including defaults, ordered by name
+     * @param paused whether the circuit breaker has paused deliveries
+     * @param coordinator the id of the broker that coordinates the group
+     * @param members the consumers
+     * @param partitions the progress in each partition
+     */
+    public ShareGroupDescription(
+            String name,
+            Map<String, String> settings,
+            boolean paused,
+            int coordinator,
+            List<Member> members,
+            List<Progress> partitions) {
+        this(name, settings, paused, coordinator, members, partitions, List.of(), List.of(), 0);
+    }
+
     /**
      * A consumer in the group.
      *
@@ -50,4 +79,23 @@ public record ShareGroupDescription(
             long delayed,
             long deadLettered,
             long lost) {}
+
+    /**
+     * The unfinished messages of one priority level.
+     *
+     * @param level the level, from 0 to 9
+     * @param backlog the number of messages
+     * @param oldestAge the age of the oldest message, by its timestamp
+     */
+    public record LevelBacklog(int level, long backlog, Duration oldestAge) {}
+
+    /**
+     * The unfinished messages of one fairness key.
+     *
+     * @param key the key, which is empty for the default key; it comes from a record, so escape it before you show it
+     * @param backlog the number of messages; a lower bound if the group has more keys than it can track
+     * @param leased the number of messages that consumers hold
+     * @param oldestAge the age of the oldest message, by its timestamp
+     */
+    public record KeyBacklog(String key, long backlog, long leased, Duration oldestAge) {}
 }

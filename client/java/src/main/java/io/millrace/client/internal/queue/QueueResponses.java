@@ -6,6 +6,7 @@ import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Header;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -62,7 +63,19 @@ public final class QueueResponses {
                                 partition.getDelayed(),
                                 partition.getDeadLettered(),
                                 partition.getLost()))
-                        .toList());
+                        .toList(),
+                group.getLevelsList().stream()
+                        .map(level -> new ShareGroupDescription.LevelBacklog(
+                                level.getLevel(), level.getBacklog(), Duration.ofMillis(level.getOldestAgeMillis())))
+                        .toList(),
+                group.getLargestKeysList().stream()
+                        .map(key -> new ShareGroupDescription.KeyBacklog(
+                                key.getKey(),
+                                key.getBacklog(),
+                                key.getLeased(),
+                                Duration.ofMillis(key.getOldestAgeMillis())))
+                        .toList(),
+                group.getUnscanned());
     }
 
     static Map<String, String> sorted(Map<String, String> settings) {
