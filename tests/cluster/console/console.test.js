@@ -283,6 +283,22 @@ test('a queue resets its start offsets only after a preview', async () => {
   assert.equal(start(), '120');
 });
 
+test('a queue shows its backlog by priority level and by fairness key', async context => {
+  const group = `fair-${RUN}`;
+  const settings = { 'priority': 'json.n >= 100 ? 9 : 0', 'fairness.key': 'json.note' };
+  grpc('QueueService/AlterShareGroup', { group, settings });
+  grpc('QueueService/ResetShareGroup', { group, partitions: [{ topic: TOPIC }], offset: 0 });
+  await open(`queues/${group}`);
+  await see('in no level or key: 122 offsets');
+  const consumer = spawn('grpcurl', grpcurl('QueueService/Receive'));
+  context.after(() => consumer.kill());
+  consumer.stdin.write(JSON.stringify({ subscribe: { group, topics: [TOPIC] } }));
+  await gone(page.getByText('Not scanned yet'));
+  await see(/^20$/, region('Priority levels'));
+  await see(/^121$/, row('Default key'));
+  await see(PAYLOAD, region('Largest fairness keys'));
+});
+
 test('a message is traced by its key, and its partition shows the Raft state', async () => {
   await follow('Trace a message');
   await fill({ 'Topic': TOPIC, 'Find by': 'Key', 'Partition': '0', 'Key': PAYLOAD });

@@ -1,6 +1,6 @@
 import { useRef, useState } from '../lib/hooks.js';
 import { change, get, query, useLoad } from '../api.js';
-import { count, duration, sentence, sum, time } from '../format.js';
+import { count, duration, plural, sentence, sum, time } from '../format.js';
 import { excerpt, RecordView } from '../record.js';
 import {
   Action, badge, Card, CloseButton, Dialog, Empty, Facts, go, html, link, loaded, Page, partitionLink, Settings, Table,
@@ -84,7 +84,7 @@ function Queue({ group, tab }) {
           }} />
           <${Tabs} base=${['queues', group]}
             names=${['progress', 'in-flight', 'dead-letters', 'settings']} current=${tab} />
-          ${tab === 'progress' && html`<${Progress} ...${data} />`}
+          ${tab === 'progress' && html`<${Backlogs} ...${data} /><${Progress} ...${data} />`}
           ${tab === 'in-flight' && html`<${InFlight} group=${group} />`}
           ${tab === 'dead-letters' && (topics.length
             ? topics.map(topic => html`<${DeadLetters} key=${topic} group=${group} topic=${topic} />`)
@@ -95,6 +95,29 @@ function Queue({ group, tab }) {
       })}
     <//>`;
 }
+
+const Backlogs = ({ settings, levels, largestKeys, unscanned }) => html`
+  ${(settings.priority || settings['fairness.key']) && unscanned > 0 && html`
+    <p class="muted">
+      Not scanned yet, so in no level or key: ${plural(unscanned, 'offset')}. A group scans while it has consumers.
+    </p>`}
+  ${settings.priority && html`
+    <${Card} title="Priority levels">
+      <${Table} rows=${levels} empty="There is no scanned backlog, or you may not describe all topics." columns=${[
+        ['Level', one => one.level],
+        ['Backlog', one => one.backlog, count],
+        ['Oldest message', one => one.oldestAgeMillis, duration],
+      ]} />
+    <//>`}
+  ${settings['fairness.key'] && html`
+    <${Card} title="Largest fairness keys">
+      <${Table} rows=${largestKeys} empty="There is no scanned backlog, or you may not read all topics." columns=${[
+        ['Key', one => one.key, key => key || html`<i class="muted">Default key</i>`],
+        ['Backlog', one => one.backlog, count],
+        ['In flight', one => one.leased, count],
+        ['Oldest message', one => one.oldestAgeMillis, duration],
+      ]} />
+    <//>`}`;
 
 const Progress = ({ members, partitions }) => html`
   <${Card} title="Members">
