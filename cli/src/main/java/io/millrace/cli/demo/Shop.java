@@ -17,12 +17,14 @@ import io.millrace.client.producer.TransactionalProcessor;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +42,7 @@ final class Shop {
     private static final String INVOICES = "demo-invoices";
     private static final String REMINDERS = "demo-reminders";
     private static final String PAYMENTS = "demo-payments";
+    private static final String EMAILS = "demo-emails";
     private static final String PAYMENT_SCHEMA =
             """
             {"type": "record", "name": "Payment", "namespace": "demo", "fields": [
@@ -47,6 +50,8 @@ final class Shop {
               {"name": "amountCents", "type": "int"},
               {"name": "currency", "type": "string"}]}""";
     private static final String SHIPPING_GROUP = "demo-shipping";
+    private static final String MAILING_GROUP = "demo-mailing";
+    private static final int NEWSLETTER_EMAILS = 1_000;
     /** One hour or 32 MiB per partition. Retention deletes whole segments, so they are small. */
     private static final Map<String, String> RETENTION = Map.of(
             "retention.ms",
@@ -76,7 +81,7 @@ final class Shop {
 
     /** Creates what is missing. The dead-letter topic too, which could not be created while a broker is down. */
     void createResources() {
-        Map.of(ORDERS, 6, EU_ORDERS, 2, INVOICES, 3, REMINDERS, 1, PAYMENTS, 1, ORDERS + ".dlq", 1)
+        Map.of(ORDERS, 6, EU_ORDERS, 2, INVOICES, 3, REMINDERS, 1, PAYMENTS, 1, EMAILS, 1, ORDERS + ".dlq", 1)
                 .forEach((topic, partitions) -> ignoring(ErrorCode.TOPIC_ALREADY_EXISTS, () -> client.admin()
                         .createTopic(topic, partitions, Admin.REPLICATION_FACTOR_DEFAULT, RETENTION)));
         ignoring(ErrorCode.ROUTE_ALREADY_EXISTS, () -> client.routes()
@@ -95,7 +100,9 @@ final class Shop {
                 "billing",
                 this::bill,
                 "payment",
-                this::pay);
+                this::pay,
+                "mailing",
+                this::mail);
     }
 
     boolean isOpen() {
@@ -270,5 +277,51 @@ final class Shop {
                 producer.sendSync(ProducerRecord.of(PAYMENTS, Bytes.utf8(customer), codec.encode(json, "")));
             }
         }
+    }
+
+    /** Sends the emails of four tenants, one of which is noisy. Stays idle until the feature level allows fairness. */
+    private void mail() {
+        if (client.admin().describeFeatures().level() < 3) {
+            boolean unused = isOpenAfter(Duration.ofMinutes(1));
+            return;
+        }
+        client.queueAdmin()
+                .alterGroup(
+                        MAILING_GROUP,
+                        Map.of("priority", "json.type == 'password-reset' ? 9 : 0", "fairness.key", "json.tenant"));
+        try (Producer producer = client.newProducer();
+                QueueConsumer queue =
+                        client.queue(MAILING_GROUP, List.of(EMAILS), QueueSettings.DEFAULT.withWorkers(2))) {
+            CompletableFuture<Void> processing = queue.processAsync(email -> Thread.sleep(100)); // simulated work
+            while (isOpenAfter(Duration.ofSeconds(1))) {
+                if (processing.isDone()) {
+                    processing.join();
+                    return;
+                }
+                // The backlog is unknown until the group has subscribed. The topic has one partition.
+                for (ShareGroupDescription.Progress progress :
+                        client.queueAdmin().describeGroup(MAILING_GROUP).partitions()) {
+                    nextEmails(progress.backlog()).stream()
+                            .map(producer::send)
+                            .toList()
+                            .forEach(CompletableFuture::join);
+                }
+            }
+        }
+    }
+
+    /** The result depends on the backlog, which therefore stays bounded however slow the workers are. */
+    private static List<ProducerRecord> nextEmails(long backlog) {
+        if (backlog < NEWSLETTER_EMAILS / 5) {
+            return Collections.nCopies(NEWSLETTER_EMAILS, email("megastore", "newsletter"));
+        }
+        return backlog < 2 * NEWSLETTER_EMAILS
+                ? List.of(email("bakery", "receipt"), email("florist", "receipt"), email("bookshop", "password-reset"))
+                : List.of();
+    }
+
+    private static ProducerRecord email(String tenant, String type) {
+        String json = JsonObject.of("tenant", tenant).with("type", type).line();
+        return ProducerRecord.of(EMAILS, Bytes.utf8(json.strip()));
     }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
@@ -203,6 +204,52 @@ class WorkQueueTest {
     }
 
     @Test
+    void describeShowsTheBacklogByLevelAndKey() throws Exception {
+        client.admin().createTopic("fair", 1, 1);
+        String priority = "key == \"urgent\" || key in ['a=b,c', '${user.name}'] ? 9 : 0";
+        assertThat(cli(List.of(
+                        "queue", "configure", "fair", "-s", "priority=" + priority, "--config=fairness.key=json.t")))
+                .contains(priority);
+        send("fair", "k", "{\"t\":\"big\"}", "{\"t\":\"big\"}", "not JSON");
+        send("fair", "urgent", "{\"t\":\"\\u001b[2J\\n\\u202e\"}");
+        cli("queue reset-offsets fair --to earliest -t fair:0");
+        assertThat(cli("queue describe fair")).contains("in no level or key: 4 offsets");
+
+        QueueConsumer queue = client.queue("fair", "fair");
+        Await.until("the backlog is scanned", () -> admin.describeGroup("fair").unscanned() == 0);
+        next(queue);
+
+        assertThat(cli("queue describe fair"))
+                .containsPattern("OLDEST\n9 +1 +\\d+ \\w+\n0 +3 ")
+                .containsPattern("OLDEST\n'big' +2 +0 .*\n\\(default\\) +1 +0 .*\n'\\?\\[2J\\?\\?' +1 +1 ")
+                .doesNotContain("Not scanned");
+        JsonNode json = new ObjectMapper().readTree(cli("queue describe fair --json"));
+        assertThat(json.at("/levels/0").toString()).startsWith("{\"level\":9,\"backlog\":1,\"oldestAgeMillis\":");
+        assertThat(json.at("/largestKeys/0").toString())
+                .startsWith("{\"key\":\"big\",\"backlog\":2,\"leased\":0,\"oldestAgeMillis\":");
+    }
+
+    @Test
+    void busyWorkerHoldsNoMessageThatAnUrgentOneWouldWaitFor() {
+        create("busy", Map.of("priority", "key == 'urgent' ? 9 : 0"));
+        send("busy", "k", "first", "second", "third");
+        List<String> handled = new CopyOnWriteArrayList<>();
+        QueueConsumer queue = client.queue("busy", "busy");
+
+        queue.process(message -> {
+            handled.add(valueOf(message));
+            if (handled.size() == 1) {
+                send("busy", "urgent", "urgent");
+                Await.until("it is scanned", () -> admin.describeGroup("busy").unscanned() == 0);
+            } else {
+                queue.close();
+            }
+        });
+
+        assertThat(handled).containsExactly("first", "urgent");
+    }
+
+    @Test
     void demoRunsEveryServiceAndCanRunAgain() throws Exception {
         cli("demo --duration 1ms");
         FutureTask<String> demo = new FutureTask<>(() -> cli("demo"));
@@ -219,6 +266,9 @@ class WorkQueueTest {
                 return admin.describeGroup("demo-shipping").partitions().stream()
                         .anyMatch(progress -> progress.delayed() != 0);
             });
+            Await.until("the demo has a noisy tenant", () -> admin.listGroups().stream()
+                    .flatMap(group -> admin.describeGroup(group.name()).largestKeys().stream())
+                    .anyMatch(key -> key.key().equals("megastore") && key.backlog() > 100));
         } finally {
             thread.interrupt();
         }
@@ -288,6 +338,10 @@ class WorkQueueTest {
     }
 
     private String cli(String command) {
+        return cli(List.of(command.split(" ")));
+    }
+
+    private String cli(List<String> command) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Console console = new Console(
@@ -296,7 +350,7 @@ class WorkQueueTest {
                 new PrintStream(err, true, UTF_8),
                 Map.of("MILLRACE_BOOTSTRAP", CLUSTER.bootstrap(), "XDG_CONFIG_HOME", configHome.toString()),
                 false);
-        int status = MillraceCli.run(console, command.split(" "));
+        int status = MillraceCli.run(console, command.toArray(String[]::new));
         assertThat(status).as("%s: %s", command, err.toString(UTF_8)).isZero();
         return out.toString(UTF_8);
     }
