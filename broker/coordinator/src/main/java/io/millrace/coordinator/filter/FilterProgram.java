@@ -1,5 +1,10 @@
 package io.millrace.coordinator.filter;
 
+import org.jspecify.annotations.Nullable;
+import java.util.LinkedHashSet;
+import dev.cel.parser.Operator;
+import dev.cel.common.types.CelType;
+import dev.cel.compiler.CelCompilerBuilder;
 import com.google.re2j.Pattern;
 import dev.cel.common.CelAbstractSyntaxTree;
 import dev.cel.common.CelIssue;
@@ -33,6 +38,23 @@ import java.util.Set;
 
 /** A validated and type-checked expression, with what {@link FilterScan} needs to compute its cost. Immutable. */
 final class FilterProgram {
+    /** The setting that holds an expression. It determines the type of the result. */
+    enum Purpose {
+        FILTER("filter"),
+        PRIORITY("priority"),
+        FAIRNESS_KEY("fairness.key");
+
+        final String setting;
+
+        Purpose(String setting) {
+            this.setting = setting;
+        }
+    }
+
+    /** A top-level field of a variable, or the whole variable if the field is null. */
+    record Input(String variable, @Nullable String field) {}
+
+    private static final Set<String> VARIABLES = Set.of("key", "headers", "timestamp", "json");
     private static final int DEPTH_MAX = 32;
     private static final int TYPE_CONSTRUCTORS_MAX = 32;
     private static final int PATTERN_INSTRUCTIONS_MAX = 1_000;
@@ -44,15 +66,8 @@ final class FilterProgram {
             .enableHeterogeneousNumericComparisons(true)
             .enableTimestampEpoch(true)
             .build();
-    private static final CelCompiler COMPILER = CelCompilerFactory.standardCelCompilerBuilder()
-            .setOptions(OPTIONS)
-            .setStandardMacros(CelStandardMacro.STANDARD_MACROS)
-            .addVar("key", SimpleType.DYN)
-            .addVar("headers", MapType.create(SimpleType.STRING, SimpleType.DYN))
-            .addVar("timestamp", SimpleType.TIMESTAMP)
-            .addVar("json", SimpleType.DYN)
-            .setResultType(SimpleType.BOOL)
-            .build();
+    private static final CelCompiler VALUE_COMPILER = newCompiler().build();
+    private static final CelCompiler FILTER_COMPILER = newCompiler().setResultType(SimpleType.BOOL).build();
     /** {@link FilterScan} supplies the two functions whose cost is the product of their arguments' sizes. */
     private static final CelRuntime RUNTIME = CelRuntimeFactory.standardCelRuntimeBuilder()
             .setOptions(OPTIONS)
@@ -63,22 +78,59 @@ final class FilterProgram {
             .build();
 
     private final Map<String, Pattern> patterns = new HashMap<>();
-    private final Set<Long> selectOperands = new HashSet<>();
+    
+    /** The constant field that is taken from a node, by the id of that node. */
+    private final Map<Long, String> selectedFields = new HashMap<>();
+
     private final Set<Long> parsedArguments = new HashSet<>();
+    private final Set<Input> inputs = new LinkedHashSet<>();
+    private final Purpose purpose;
     private final CelRuntime.Program executable;
     private int typeConstructors;
 
-    FilterProgram(String expression) {
+    FilterProgram(Purpose purpose, String expression) {
+        this.purpose = purpose;
+        CelCompiler compiler = purpose == Purpose.FILTER ? FILTER_COMPILER : VALUE_COMPILER;
         try {
-            CelAbstractSyntaxTree parsed = COMPILER.parse(expression).getAst();
+            CelAbstractSyntaxTree parsed = compiler.parse(expression).getAst();
             analyze(parsed.getExpr(), 1, parsed.getSource());
-            executable = RUNTIME.createProgram(COMPILER.check(parsed).getAst());
+            CelAbstractSyntaxTree checked = compiler.check(parsed).getAst();
+            checkResultType(checked.getResultType(), parsed);
+            executable = RUNTIME.createProgram(checked);
         } catch (CelValidationException e) {
             CelIssue first = e.getErrors().get(0);
             throw invalid(first.getSourceLocation(), first.getMessage());
         } catch (CelEvaluationException e) {
             throw invalid(CelSourceLocation.NONE, String.valueOf(e.getMessage()));
         }
+    }
+
+    private static CelCompilerBuilder newCompiler() {
+        return CelCompilerFactory.standardCelCompilerBuilder()
+            .setOptions(OPTIONS)
+            .setStandardMacros(CelStandardMacro.STANDARD_MACROS)
+            .addVar("key", SimpleType.DYN)
+            .addVar("headers", MapType.create(SimpleType.STRING, SimpleType.DYN))
+            .addVar("timestamp", SimpleType.TIMESTAMP)
+            .addVar("json", SimpleType.DYN);
+    }
+
+    /** The compiler can require only a single type, which is enough for a filter. */
+    private void checkResultType(CelType type, CelAbstractSyntaxTree parsed) {
+        boolean fits = switch (type.kind()) {
+            case DYN, INT, UINT, DOUBLE -> true;
+            case STRING, BOOL -> purpose == Purpose.FAIRNESS_KEY;
+            default -> false;
+        };
+        if (!fits && purpose != Purpose.FILTER) {
+            String expected = purpose == Purpose.PRIORITY ? "a number from 0 to 9" : "a string, a number or a bool";
+            throw invalid(parsed.getSource(), parsed.getExpr(), "expected " + expected + " but found '" + type.name() + "'");
+        }
+    }
+
+    /** Returns everything in a record that the result and its cost can depend on. */
+    Set<Input> inputs() {
+        return inputs;
     }
 
     CelRuntime.Program executable() {
@@ -89,9 +141,9 @@ final class FilterProgram {
         return Objects.requireNonNull(patterns.get(literal));
     }
 
-    /** Returns whether the node is the {@code a} of {@code a.b}. */
+    /** Returns whether the node is the {@code a} of {@code a.b}, {@code a["b"]} or {@code "b" in a}. */
     boolean isSelectOperand(CelExpr node) {
-        return selectOperands.contains(node.id());
+        return selectedFields.containsKey(node.id());
     }
 
     /** Returns whether the node is the argument of a conversion that may take quadratic time. */
@@ -109,8 +161,15 @@ final class FilterProgram {
             // Each .map(x, {x: x}) doubles the size of a type, so the type checker would need exponential time.
             case MAP, STRUCT -> throw invalid(source, node, "map and message literals are not supported");
             case LIST -> children.addAll(node.list().elements());
+            case IDENT -> {
+                // A name can start with a dot. A loop variable that hides a variable only adds a needless input.
+                String name = node.ident().name().replace(".", "");
+                if (VARIABLES.contains(name)) {
+                    inputs.add(new Input(name, selectedFields.get(node.id())));
+                }
+            }
             case SELECT -> {
-                selectOperands.add(node.select().operand().id());
+                selectedFields.put(node.select().operand().id(), node.select().field());
                 children.add(node.select().operand());
             }
             case COMPREHENSION -> {
@@ -124,11 +183,21 @@ final class FilterProgram {
                     compilePattern(children.get(1), source);
                 } else if (PARSING_FUNCTIONS.contains(node.call().function())) {
                     children.forEach(argument -> parsedArguments.add(argument.id()));
+                } else if (node.call().function().equals(Operator.INDEX.getFunction())) {
+                    selectIfConstant(children.get(0), children.get(1));
+                } else if (node.call().function().equals(Operator.IN.getFunction())) {
+                    selectIfConstant(children.get(1), children.get(0));
                 }
             }
             default -> {}
         }
         children.forEach(child -> analyze(child, depth + 1, source));
+    }
+
+    private void selectIfConstant(CelExpr operand, CelExpr field) {
+        if (field.constantOrDefault().getKind() == CelConstant.Kind.STRING_VALUE) {
+            selectedFields.put(operand.id(), field.constant().stringValue());
+        }
     }
 
     /**
@@ -160,13 +229,13 @@ final class FilterProgram {
         }
     }
 
-    private static ApiException invalid(CelSource source, CelExpr node, String problem) {
+    private ApiException invalid(CelSource source, CelExpr node, String problem) {
         int offset = source.getPositionsMap().getOrDefault(node.id(), 0);
         return invalid(source.getOffsetLocation(offset).orElse(CelSourceLocation.NONE), problem);
     }
 
-    private static ApiException invalid(CelSourceLocation at, String problem) {
+    private ApiException invalid(CelSourceLocation at, String problem) {
         String position = at.getLine() < 1 ? "" : "line " + at.getLine() + ", column " + (at.getColumn() + 1) + ": ";
-        return new RequestError.InvalidRequest("filter", position + ClientText.escape(problem)).asException();
+        return new RequestError.InvalidRequest(purpose.setting, position + ClientText.escape(problem)).asException();
     }
 }

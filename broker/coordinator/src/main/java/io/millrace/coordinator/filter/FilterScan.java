@@ -40,6 +40,7 @@ public final class FilterScan {
     private final @Nullable FilterProgram program;
     private final SchemaLookup schemas;
     private @Nullable CelLateFunctionBindings functions;
+    private @Nullable FilterProgram running;
     private long recordCost;
     private long scanCost;
     private int failures;
@@ -54,13 +55,25 @@ public final class FilterScan {
         if (program == null) {
             return Result.MATCH;
         }
-        recordCost = 0;
-        RecordVariables variables = new RecordVariables(record, schemas);
-        Result result = evaluate(program, variables);
+        RecordVariables variables = new RecordVariables(record, schemas, null);
+        return finish(variables, match(variables));
+    }
+
+    Result match(RecordVariables variables) {
+        if (program == null) {
+            return Result.MATCH;
+        } else if (evaluate(program, variables) instanceof Boolean matches) {
+            return matches ? Result.MATCH : Result.NO_MATCH;
+        }
+        return Result.FAILED;
+    }
+
+    /** Charges the decoding of a record after its last expression, and returns the final result. */
+    Result finish(RecordVariables variables, Result result) {
         if (variables.isDeferred()) {
             return Result.DEFERRED;
         }
-        scanCost += Math.min(recordCost, RECORD_COST_MAX) + variables.cost();
+        scanCost += variables.cost();
         failures += result == Result.FAILED ? 1 : 0;
         return result;
     }
@@ -78,8 +91,11 @@ public final class FilterScan {
         return failures;
     }
 
+    /** Returns the value of an expression, or null if it fails. Each expression has the whole limit of a record. */
     @SuppressWarnings("Immutable") // The bindings belong to this scan, and are not shared through the runtime.
-    private Result evaluate(FilterProgram program, RecordVariables variables) {
+    @Nullable Object evaluate(FilterProgram program, RecordVariables variables) {
+running = program;
+recordCost = 0;
         if (functions == null) {
             functions = CelLateFunctionBindings.from(
                     CelFunctionBinding.from("contains_string", String.class, String.class, this::contains),
@@ -87,14 +103,11 @@ public final class FilterScan {
                     CelFunctionBinding.from("matches", String.class, String.class, this::matches));
         }
         try {
-            Object outcome =
-                    program.executable().trace(variables, functions, (node, value) -> onStep(program, node, value));
-            if (outcome instanceof Boolean matches) {
-                return matches ? Result.MATCH : Result.NO_MATCH;
-            }
-            return Result.FAILED;
+            return program.executable().trace(variables, functions, (node, value) -> onStep(program, node, value));
         } catch (CelEvaluationException | RuntimeException | CostLimitError e) {
-            return Result.FAILED;
+            return null;
+        } finally {
+            scanCost += Math.min(recordCost, RECORD_COST_MAX);
         }
     }
 
@@ -127,7 +140,7 @@ public final class FilterScan {
     }
 
     private boolean matches(String text, String literal) {
-        Pattern pattern = Objects.requireNonNull(program).pattern(literal);
+        Pattern pattern = Objects.requireNonNull(running).pattern(literal);
         charge((text.length() + 1L) * pattern.programSize() * PATTERN_INSTRUCTION_COST);
         return pattern.matcher(text).find();
     }

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.filter;
 
+import io.millrace.coordinator.filter.FilterProgram.Purpose;
 import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.node.error.RequestError;
 import java.util.Collections;
@@ -22,7 +23,9 @@ public final class RecordFilter {
     /** A compiled filter can take more than 1 KiB of heap for each character of its expression. */
     private static final int CACHE_CHARACTERS_MAX = 16 * LENGTH_MAX;
 
-    private static final Map<String, RecordFilter> CACHE =
+    private record Source(Purpose purpose, String expression) {}
+
+    private static final Map<Source, RecordFilter> CACHE =
             Collections.synchronizedMap(new LinkedHashMap<>(16, 0.75f, true));
 
     /** The outcome for one record. */
@@ -35,7 +38,8 @@ public final class RecordFilter {
         DEFERRED
     }
 
-    private final @Nullable FilterProgram program;
+    /** Null for the empty expression. */
+    final @Nullable FilterProgram program;
 
     private RecordFilter(@Nullable FilterProgram program) {
         this.program = program;
@@ -48,23 +52,28 @@ public final class RecordFilter {
      *     gives the line and column of the problem
      */
     public static RecordFilter compile(String expression) {
+        return compile(Purpose.FILTER, expression);
+    }
+
+    static RecordFilter compile(Purpose purpose, String expression) {
         if (expression.isEmpty()) {
             return ALL;
         }
-        checkLength(expression);
-        RecordFilter filter = CACHE.get(expression);
+        checkLength(purpose, expression);
+Source source = new Source(purpose, expression);
+RecordFilter filter = CACHE.get(source);
         if (filter == null) {
-            filter = new RecordFilter(new FilterProgram(expression)); // outside the cache's lock
-            cache(expression, filter);
+            filter = new RecordFilter(new FilterProgram(purpose, expression)); // outside the cache's lock
+            cache(source, filter);
         }
         return filter;
     }
 
-    private static void cache(String expression, RecordFilter filter) {
+    private static void cache(Source source, RecordFilter filter) {
         synchronized (CACHE) {
-            CACHE.put(expression, filter);
+            CACHE.put(source, filter);
             while (CACHE.size() > CACHE_SIZE_MAX
-                    || CACHE.keySet().stream().mapToInt(String::length).sum() > CACHE_CHARACTERS_MAX) {
+                    || CACHE.keySet().stream().mapToInt(it -> it.expression().length()).sum() > CACHE_CHARACTERS_MAX) {
                 CACHE.remove(CACHE.keySet().iterator().next());
             }
         }
@@ -72,9 +81,13 @@ public final class RecordFilter {
 
     /** Throws like {@link #compile} if the expression is too long. Cheap enough for any thread. */
     public static void checkLength(String expression) {
+        checkLength(Purpose.FILTER, expression);
+    }
+
+    private static void checkLength(Purpose purpose, String expression) {
         if (expression.length() > LENGTH_MAX) {
             String problem = "the expression has " + expression.length() + " characters; the limit is " + LENGTH_MAX;
-            throw new RequestError.InvalidRequest("filter", problem).asException();
+            throw new RequestError.InvalidRequest(purpose.setting, problem).asException();
         }
     }
 

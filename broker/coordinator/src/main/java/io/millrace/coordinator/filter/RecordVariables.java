@@ -1,5 +1,6 @@
 package io.millrace.coordinator.filter;
 
+import java.util.Set;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
@@ -42,10 +43,13 @@ final class RecordVariables implements CelVariableResolver {
     private final StoredRecord record;
     private final Map<String, Optional<Object>> decoded = new HashMap<>();
     private final SchemaLookup schemas;
+    private final @Nullable Set<String> jsonFields;
     private long cost;
     private boolean isDeferred;
 
-    RecordVariables(StoredRecord record, SchemaLookup schemas) {
+    /** @param jsonFields the top-level fields of {@code json} to keep, or null for all. The others are only validated. */
+    RecordVariables(StoredRecord record, SchemaLookup schemas, @Nullable Set<String> jsonFields) {
+        this.jsonFields = jsonFields;
         this.record = record;
         this.schemas = schemas;
     }
@@ -116,31 +120,35 @@ final class RecordVariables implements CelVariableResolver {
         }
     }
 
-    private static Optional<Object> parse(String text) {
+    private Optional<Object> parse(String text) {
         try (JsonParser parser = JSON.createParser(text)) {
             if (parser.nextToken() == null) {
                 return Optional.empty();
             }
-            Object value = read(parser);
+            Object value = read(parser, jsonFields);
             return parser.nextToken() == null ? Optional.of(value) : Optional.empty();
         } catch (IOException e) {
             return Optional.empty();
         }
     }
 
-    private static Object read(JsonParser parser) throws IOException {
+    private static Object read(JsonParser parser, @Nullable Set<String> wanted) throws IOException {
         return switch (parser.currentToken()) {
             case START_OBJECT -> {
                 Map<String, Object> fields = new LinkedHashMap<>();
                 while (parser.nextValue() != JsonToken.END_OBJECT) {
-                    fields.put(parser.currentName(), read(parser));
+                    if (wanted == null || wanted.contains(parser.currentName())) {
+fields.put(parser.currentName(), read(parser, null));
+} else {
+parser.skipChildren();
+}
                 }
                 yield fields;
             }
             case START_ARRAY -> {
                 List<Object> elements = new ArrayList<>();
                 while (parser.nextToken() != JsonToken.END_ARRAY) {
-                    elements.add(read(parser));
+                    elements.add(read(parser, null));
                 }
                 yield elements;
             }

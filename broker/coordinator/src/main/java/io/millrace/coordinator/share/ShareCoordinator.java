@@ -65,7 +65,7 @@ public final class ShareCoordinator
             BackgroundAccess access) {
         TopicResolver topics = new TopicResolver(metadata);
         scanner.complete(new ShareScanner(
-                topics, reader, schemas, access, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
+                topics, reader, schemas, access, counter));
         deadLetters.complete(new DeadLetterWriter(
                 topics,
                 new DeadLetterTopics(metadata, controller),

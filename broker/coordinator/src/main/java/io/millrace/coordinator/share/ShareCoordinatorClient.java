@@ -1,10 +1,11 @@
 package io.millrace.coordinator.share;
 
+import io.millrace.coordinator.schema.SchemaLookup;
 import static io.millrace.coordinator.share.state.ShareMessages.command;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.filter.RecordClassifier;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareCommand.LeaseAction;
 import io.millrace.coordinator.format.ShareReply;
@@ -110,7 +111,7 @@ public final class ShareCoordinatorClient {
     }
 
     /**
-     * Validates and changes settings. It compiles the filter, so do not call it on an actor or I/O thread.
+     * Validates and changes settings. It compiles the expressions, so do not call it on an actor or I/O thread.
      *
      * @param command names the group and the rules that apply
      */
@@ -223,11 +224,11 @@ public final class ShareCoordinatorClient {
         return reply;
     }
 
-    /** Throws if a change of settings is invalid. It compiles the filter. */
+    /** Throws if a change of settings is invalid. It compiles the expressions. */
     public static void validate(Map<String, String> changes, List<String> reset) {
         ShareSettings.validate(changes, reset).ifPresent(error -> {
             throw error.asException();
         });
-        RecordFilter.compile(changes.getOrDefault(ShareSettings.FILTER, ""));
+        var unused = new RecordClassifier(changes.getOrDefault(ShareSettings.FILTER, ""), changes.getOrDefault(ShareSettings.PRIORITY, ""), changes.getOrDefault(ShareSettings.FAIRNESS_KEY, ""), SchemaLookup.none());
     }
 }

@@ -1,7 +1,10 @@
 package io.millrace.coordinator.share;
 
+import io.millrace.coordinator.share.state.ShareEffect.Outcome;
+import io.millrace.coordinator.share.state.Classification;
+import java.util.function.Function;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.coordinator.filter.FilterScan;
+import io.millrace.coordinator.filter.RecordClassifier;
 import io.millrace.coordinator.filter.RecordFilter;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.schema.SchemaLookup;
@@ -31,7 +34,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.function.LongConsumer;
+import java.util.function.ObjLongConsumer;
 import net.jpountz.xxhash.XXHash64;
 import net.jpountz.xxhash.XXHashFactory;
 import org.jspecify.annotations.Nullable;
@@ -47,19 +50,19 @@ public final class ShareScanner {
     private final PerOwner<PartitionReader> reader;
     private final SchemaResolver schemas;
     private final BackgroundAccess access;
-    private final LongConsumer onFilterFailures;
+    private final ObjLongConsumer<Outcome> counter;
 
     ShareScanner(
             TopicResolver topics,
             PerOwner<PartitionReader> reader,
             SchemaResolver schemas,
             BackgroundAccess access,
-            LongConsumer onFilterFailures) {
+            ObjLongConsumer<Outcome> counter) {
         this.topics = topics;
         this.reader = reader;
         this.schemas = schemas;
         this.access = access;
-        this.onFilterFailures = onFilterFailures;
+        this.counter = counter;
     }
 
     CompletionStage<ShareResult> scan(ShareEffect.Scan scan) {
@@ -105,29 +108,26 @@ public final class ShareScanner {
     /** Reads again while that is likely to fit, because the next scan has to wait until this one is committed. */
     private CompletionStage<ShareResult.Scanned> readFrom(
             ShareEffect.Scan scan, TopicMetadata topic, long offset, int recordsMax, int readsMax) {
-        record Step(ShareResult.Scanned scanned, long endOffset) {}
+        record Step(ShareResult.Scanned scanned, boolean mayContinue) {}
+        // While the records wait for their schemas, they keep their batches in memory.
+        Function<ReadResult, CompletionStage<Step>> evaluate = read -> schemas.run(
+                access.payer(scan.runAs()), () -> READ_BYTES + read.heapBytes(), lookup -> {
+                    ShareResult.Scanned scanned = select(scan, topic, read, lookup);
+                    // A read that has reached its cost limit ends the scan.
+                    return new Step(scanned, scanned.nextOffset() == read.nextOffset() && read.nextOffset() < read.endOffset());
+                });
+        PartitionReader source = reader.as(access.payer(scan.runAs())).withIsolation(scan.readCommitted());
         long waitMillis = offset == scan.offset() ? scan.waitMillis() : 0;
-        return reader.as(access.payer(scan.runAs()))
-                .withIsolation(scan.readCommitted())
-                .scan(
-                        scan.partition(),
-                        offset,
-                        recordsMax,
-                        READ_BYTES,
-                        waitMillis,
-                        // While the records wait for their schemas, they keep their batches in memory.
-                        read -> schemas.run(
-                                access.payer(scan.runAs()),
-                                () -> READ_BYTES + read.heapBytes(),
-                                lookup -> new Step(select(scan, topic, read, lookup), read.endOffset())))
-                .thenCompose(step -> step)
+        long[] wanted = scan.offsets().stream().mapToLong(it -> it).filter(it -> it >= offset).toArray();
+        var started = wanted.length == 0
+                ? source.scan(scan.partition(), offset, recordsMax, READ_BYTES, waitMillis, evaluate)
+                : source.scanAt(scan.partition(), wanted, READ_BYTES, evaluate);
+        return started.thenCompose(step -> step)
                 .thenCompose(step -> {
                     ShareResult.Scanned first = step.scanned();
                     int count = first.messages().size();
-                    if (readsMax == 1
-                            || count == 0
-                            || 2 * count > recordsMax
-                            || first.nextOffset() >= step.endOffset()) {
+                    boolean hasEnough = wanted.length == 0 ? 2 * count > recordsMax : first.nextOffset() > wanted[wanted.length - 1];
+                    if (readsMax == 1 || count == 0 || hasEnough || !step.mayContinue()) {
                         return CompletableFuture.completedFuture(first);
                     }
                     return readFrom(scan, topic, first.nextOffset(), recordsMax - count, readsMax - 1)
@@ -168,32 +168,34 @@ public final class ShareScanner {
 
     private ShareResult.Scanned select(
             ShareEffect.Scan scan, TopicMetadata topic, ReadResult read, SchemaLookup lookup) {
-        FilterScan filter = RecordFilter.compile(scan.filter()).scan(lookup);
+        Classification by = scan.classification();
+var classifier = new RecordClassifier(scan.filter(), by.priority(), by.fairnessKey(), lookup);
         List<StoredShareMessage> messages = new ArrayList<>();
         long next = read.nextOffset();
         long selectedBytes = 0;
         for (int i = 0; i < read.records().size(); i++) {
             StoredRecord record = read.records().get(i);
-            RecordFilter.Result filtered = filter.isExhausted() ? RecordFilter.Result.DEFERRED : filter.test(record);
+            MessageLocation location = locate(scan, topic, record).orElse(null);
+            if (location == null) {
+                continue;
+            }
+            RecordFilter.Result filtered = classifier.test(asDelivered(location, record));
             if (filtered == RecordFilter.Result.DEFERRED) {
                 next = record.offset();
                 break;
             } else if (filtered == RecordFilter.Result.MATCH) {
-                Optional<MessageLocation> location = locate(scan, topic, record);
-                if (location.isPresent()) {
-                    StoredShareMessage message = describe(location.get(), topic, record);
-                    selectedBytes += message.getSizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
-                    messages.add(
-                            read.continuesBatch(i)
-                                    ? message.toBuilder()
-                                            .setContinuesBatch(true)
-                                            .build()
-                                    : message);
-                }
+                var message = describe(location, topic, record, classifier).setContinuesBatch(read.continuesBatch(i));
+                selectedBytes += message.getSizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
+                messages.add(message.build());
             }
         }
+        // The failures of a rescan were counted when the cursor passed their records.
+        if (scan.offsets().isEmpty() && !lookup.hasPending()) {
+            counter.accept(Outcome.FILTER_FAILED, classifier.filterFailures());
+            counter.accept(Outcome.PRIORITY_FAILED, classifier.level.failures());
+            counter.accept(Outcome.FAIRNESS_KEY_FAILED, classifier.fairnessKey.failures());
+        }
         if (skipsRecords(scan) && !lookup.hasPending()) {
-            onFilterFailures.accept(filter.failures());
             access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
         }
         return new ShareResult.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
@@ -219,14 +221,23 @@ public final class ShareScanner {
                         record.offset()));
     }
 
-    /** Returns what a group tracks about a record. */
-    public static StoredShareMessage describe(MessageLocation location, TopicMetadata topic, StoredRecord record) {
+    private static StoredRecord asDelivered(MessageLocation location, StoredRecord record) {
+        return location.redriven() ? DeadLetterHeaders.restore(record, location.offset()) : record;
+    }
+
+    /** Returns what a group tracks about a single record. It evaluates expressions, within {@link SchemaResolver#run}. */
+    public static StoredShareMessage describe(MessageLocation location, TopicMetadata topic, StoredRecord record, Classification by, SchemaLookup lookup) {
+        var classifier = new RecordClassifier("", by.priority(), by.fairnessKey(), lookup);
+        classifier.test(asDelivered(location, record));
+        return describe(location, topic, record, classifier).build();
+    }
+
+    private static StoredShareMessage.Builder describe(MessageLocation location, TopicMetadata topic, StoredRecord record, RecordClassifier classifier) {
         int size = InternalProducer.sizeOf(record) + headerOverheadBytes(record);
         return location.toStored()
                 .setKeyHash(hash(topic, record.key()))
                 .setTimestampMillis(record.timestampMillis())
-                .setSizeBytes(size)
-                .build();
+                .setSizeBytes(size).setLevel(classifier.level.value()).setFairnessKey(classifier.fairnessKey.value());
     }
 
     private static int headerOverheadBytes(StoredRecord record) {

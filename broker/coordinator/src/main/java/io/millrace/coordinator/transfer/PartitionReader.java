@@ -46,6 +46,12 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     /** The batches of a range also hold other records, so its fetch may be this many times larger than its result. */
     private static final long RANGE_BYTES_FACTOR = 4;
 
+    /** Reading across a gap of this size costs about as much as another fetch. */
+    private static final long GAP_BYTES_MAX = 64 << 10;
+
+    /** Sparse offsets can need far more bytes than they return. This bounds the duration of {@link #scanAt}. */
+    private static final long SCAN_FETCHED_BYTES_MAX = 8 << 20;
+
     private final TransferPool pool;
     private final TopicResolver topics;
     private final PartitionGateway gateway;
@@ -122,11 +128,18 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         Arrays.sort(offsets);
         int count = offsets.length;
         Selection selection = new Selection(count == 0 ? 0 : offsets[0], offsets, count, bytesMax);
-        // Offsets are read as one range if they make up at least half of it.
-        if (count > 0 && offsets[count - 1] - offsets[0] < 2L * count) {
-            selection.endOffset = offsets[count - 1] + 1;
-        }
+        selection.sizesAreKnown = true;
         return fetch(partition, selection, 0, result -> result);
+    }
+
+    /**
+     * Like {@link #readAt}, for records of unknown sizes. It may end early, but not before its first fetch.
+     *
+     * @param offsets in ascending order, and not empty
+     * @param then applied to the result on the reader's threads
+     */
+    public <T> CompletionStage<T> scanAt(PartitionKey partition, long[] offsets, int bytesMax, Function<ReadResult, T> then) {
+        return pool.submit(0, () -> fetch(partition, new Selection(offsets[0], offsets, offsets.length, bytesMax), 0, then));
     }
 
     /**
@@ -189,8 +202,8 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                 .<CompletionStage<T>>handle((reply, thrown) -> {
                     if (thrown == null) {
                         PartitionReply.Fetched fetched = (PartitionReply.Fetched) reply;
-                        return pool.submit(
-                                fetched.batches().sizeBytes(), () -> decode(partition, selection, fetched, then));
+                        // The charge ends before the next fetch does. Otherwise, a long read would fill the pool by itself.
+                        return pool.submit(fetched.batches().sizeBytes(), () -> CompletableFuture.completedFuture(decode(partition, selection, fetched, then))).thenCompose(rest -> rest);
                     } else if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof PartitionError.OffsetOutOfRange range
                             && from < range.earliest()) {
@@ -206,7 +219,7 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
     /** Prefers this broker's replica. Only the leader is trusted with an empty result, because a follower can lag. */
     private CompletionStage<PartitionReply> fetchNearest(PartitionTarget target, Selection selection, long waitMillis) {
         long from = selection.next;
-        int bytes = Math.max(1, selection.fetchBytes());
+        int bytes = Math.max(1, selection.planFetch());
         long waitUntil = gateway.nowMillis() + waitMillis;
         long deadline = waitUntil + ATTEMPT_TIMEOUT_MILLIS;
         PartitionRequest fromLeader = new PartitionRequest.Fetch(
@@ -259,6 +272,14 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
         long bytes;
         boolean copies = true;
 
+        /** Whether the caller has chosen offsets that fit, with the overhead of their headers, and needs all of them. */
+        boolean sizesAreKnown;
+
+        long fetchedBytes;
+
+        /** The stored size of a record: a guess at first, and then that in the latest batch. */
+        long recordBytes = 1_024;
+
         /** See {@link PartitionRequest.Fetch}. */
         long endOffset = Long.MAX_VALUE;
 
@@ -272,10 +293,27 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
             this.bytesMax = bytesMax;
         }
 
-        int fetchBytes() {
+        /** Ends the next fetch after the next cluster of wanted offsets, if there are any, and returns its size limit. */
+        int planFetch() {
+            long spacing = 1;
+            if (wanted != null) {
+                long last = next;
+                int count = 0;
+                for (int i = indexFrom(wanted, next); i < wanted.length && wanted[i] - last <= 1 + GAP_BYTES_MAX / recordBytes; i++) {
+                    last = wanted[i];
+                    count++;
+                }
+                endOffset = last + 1;
+                spacing += (last - next) / Math.max(1, count);
+            }
             return endOffset == Long.MAX_VALUE
                     ? Math.min(bytesMax, FETCH_BYTES_MAX)
-                    : (int) Math.min(RANGE_BYTES_FACTOR * bytesMax, RANGE_BYTES_MAX);
+                    : (int) Math.min(RANGE_BYTES_FACTOR * spacing * bytesMax, RANGE_BYTES_MAX);
+        }
+
+        private static int indexFrom(long[] offsets, long offset) {
+            int found = Arrays.binarySearch(offsets, offset);
+            return found < 0 ? -found - 1 : found;
         }
 
         /** Returns the first wanted offset from this one on, or {@link Long#MAX_VALUE}. */
@@ -283,12 +321,11 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
             if (wanted == null) {
                 return offset;
             }
-            int found = Arrays.binarySearch(wanted, offset);
-            int index = found < 0 ? -found - 1 : found;
+            int index = indexFrom(wanted, offset);
             return index < wanted.length ? wanted[index] : Long.MAX_VALUE;
         }
 
-        /** Returns false if it stopped at a record that does not fit. */
+        /** Returns false if it stopped at a record that does not fit, or if the read has fetched enough. */
         boolean addAll(List<RecordBatch> batches) {
             for (RecordBatch batch : batches) {
                 boolean isWanted = wantedFrom(batch.baseOffset()) < batch.nextOffset();
@@ -296,8 +333,10 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                     return false;
                 }
                 next = Math.max(next, batch.nextOffset());
-            }
-            return true;
+fetchedBytes += batch.sizeInBytes();
+recordBytes = 1 + batch.sizeInBytes() / Math.max(1, batch.nextOffset() - batch.baseOffset());
+}
+return sizesAreKnown || fetchedBytes < SCAN_FETCHED_BYTES_MAX;
         }
 
         private boolean add(RecordCursor cursor, BatchStamp stamp) {
@@ -308,9 +347,8 @@ public final class PartitionReader implements PerOwner<PartitionReader> {
                     continue;
                 }
                 bytes += cursor.sizeInBytes();
-                // A caller that names offsets has already counted their headers.
-                bytes += wanted == null ? RecordLimits.headerOverheadBytes(cursor.headerCount()) : 0;
-                if (records.size() >= recordsMax || (bytes > bytesMax && !records.isEmpty())) {
+                bytes += sizesAreKnown ? 0 : RecordLimits.headerOverheadBytes(cursor.headerCount());
+if (records.size() >= recordsMax || (bytes > bytesMax && !records.isEmpty())) {
                     next = offset;
                     return false;
                 }

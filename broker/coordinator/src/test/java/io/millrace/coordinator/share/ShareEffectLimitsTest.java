@@ -57,7 +57,7 @@ class ShareEffectLimitsTest {
     void filteredScanTakesItsTurnAmongThrottledRequests() {
         var partition = new PartitionKey(addTopic("t", 1).id(), 0);
         var access = new BackgroundAccess(Authorizer.ALLOW_ALL, this::metadata, time.quotas());
-        var scanner = new ShareScanner(resolver, null, null, access, count -> {});
+        var scanner = new ShareScanner(resolver, null, null, access, (outcome, count) -> {});
         var scan = new ShareEffect.Scan(
                 "g", 1, partition, 0, 0, "true", 1, 0, EVE, false, true, 0, Classification.NONE, List.of());
 

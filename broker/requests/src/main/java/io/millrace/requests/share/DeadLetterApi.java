@@ -1,5 +1,7 @@
 package io.millrace.requests.share;
 
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.share.state.ShareSettings;
 import static io.millrace.coordinator.share.state.ShareMessages.command;
 import static io.millrace.requests.group.GroupRequestValidator.check;
 import static io.millrace.requests.group.GroupRequestValidator.checkName;
@@ -189,12 +191,14 @@ public final class DeadLetterApi {
                             location.isPresent(),
                             "offset",
                             "is not a dead letter of this group; see `millrace dlq list`");
-                    var command =
-                            command(group).setRedriveOne(ShareScanner.describe(location.orElseThrow(), topic, record));
                     return backend.coordinators(caller)
-                            .send(command, deadline)
-                            .thenApply(done -> RedriveDeadLetterResponse.getDefaultInstance());
-                });
+                            .describe(group, deadline)
+                            .thenApply(described -> ShareSettings.of(described.getSettingsMap()).classification())
+                            .thenComposeAsync(by -> backend.schemas().run(access.owner(caller), () -> InternalProducer.sizeOf(record),
+                                    lookup -> ShareScanner.describe(location.orElseThrow(), topic, record, by, lookup)), backend.executor());
+                })
+                .thenCompose(message -> backend.coordinators(caller).send(command(group).setRedriveOne(message), deadline))
+                .thenApply(done -> RedriveDeadLetterResponse.getDefaultInstance());
     }
 
     /**

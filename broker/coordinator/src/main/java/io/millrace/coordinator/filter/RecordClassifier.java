@@ -1,0 +1,175 @@
+package io.millrace.coordinator.filter;
+
+import com.google.protobuf.NullValue;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.millrace.coordinator.filter.FilterProgram.Input;
+import io.millrace.coordinator.filter.FilterProgram.Purpose;
+import io.millrace.coordinator.filter.RecordFilter.Result;
+import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import net.jpountz.xxhash.XXHash64;
+import net.jpountz.xxhash.XXHashFactory;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The evaluation of a share group's filter, priority and fairness key on the records of one read. It decodes a record
+ * once, and has the cost limits of one {@link FilterScan}. Not thread-safe.
+ *
+ * <p>Levels and keys are memoized by the fields that their expressions read. Most records repeat a few values, and a
+ * missing field is expensive, because CEL-Java builds exceptions with stack traces for it.
+ */
+public final class RecordClassifier {
+    /** The maximum size of a fairness key in UTF-8. */
+    public static final int KEY_BYTES_MAX = 64;
+
+    /** Leaves space for a separator and the 16 digits of a hash. */
+    private static final int KEY_PREFIX_BYTES_MAX = KEY_BYTES_MAX - 17;
+
+    private static final XXHash64 KEY_HASH = XXHashFactory.safeInstance().hash64();
+    private static final int LEVEL_MAX = 9;
+    private static final int SIGNATURE_LENGTH_MAX = 256;
+
+    /** An expression with its results in this read. */
+    public final class Attribute<T> {
+        private final @Nullable FilterProgram program;
+        private final T byDefault;
+        private final Function<Object, Optional<T>> convert;
+        private final Map<String, Optional<T>> bySignature = new HashMap<>();
+        private Optional<T> latest;
+        private int failures;
+
+        private Attribute(RecordFilter compiled, T byDefault, Function<Object, Optional<T>> convert) {
+            this.program = compiled.program;
+            this.byDefault = byDefault;
+            this.convert = convert;
+            this.latest = Optional.of(byDefault);
+        }
+
+        private void update(RecordVariables variables) {
+            if (program != null) {
+                String signature = signature(program, variables);
+                Optional<T> known = bySignature.get(signature);
+                latest = known != null ? known : Optional.ofNullable(scan.evaluate(program, variables)).flatMap(convert);
+                if (known == null && !signature.isEmpty()) {
+                    bySignature.put(signature, latest);
+                }
+            }
+        }
+
+        /** Returns the value for the latest matching record, or the default if the expression has failed for it. */
+        public T value() {
+            return latest.orElse(byDefault);
+        }
+
+        /** Returns the number of matching records for which the expression has failed. */
+        public int failures() {
+            return failures;
+        }
+    }
+
+    public final Attribute<Integer> level;
+    public final Attribute<String> fairnessKey;
+
+    private final FilterScan scan;
+    private final SchemaLookup schemas;
+    private final boolean classifies;
+
+    /** Contains null if an expression needs all fields. */
+    private final Set<@Nullable String> jsonFields = new HashSet<>();
+
+    /** Lets the messages of one key share a string while the group tracks them. */
+    private final Map<String, String> keys = new HashMap<>();
+
+    /** Compiles the expressions, which may be empty. Throws like {@link RecordFilter#compile}, and names the setting. */
+    public RecordClassifier(String filter, String priority, String key, SchemaLookup schemas) {
+        this.schemas = schemas;
+        this.scan = compile(Purpose.FILTER, filter).scan(schemas);
+        this.level = new Attribute<>(compile(Purpose.PRIORITY, priority), 0, RecordClassifier::toLevel);
+        this.fairnessKey = new Attribute<>(compile(Purpose.FAIRNESS_KEY, key), "", this::toKey);
+        this.classifies = !priority.isEmpty() || !key.isEmpty();
+    }
+
+    private RecordFilter compile(Purpose purpose, String expression) {
+        RecordFilter compiled = RecordFilter.compile(purpose, expression);
+        if (compiled.program != null) {
+            compiled.program.inputs().stream()
+                    .filter(input -> input.variable().equals("json"))
+                    .forEach(input -> jsonFields.add(input.field()));
+        }
+        return compiled;
+    }
+
+    /** Applies the filter, and classifies a record that matches. Also returns DEFERRED once the read is exhausted. */
+    public Result test(StoredRecord record) {
+        if (scan.isExhausted()) {
+            return Result.DEFERRED;
+        } else if (!classifies) {
+            return scan.test(record);
+        }
+        var variables = new RecordVariables(record, schemas, jsonFields.contains(null) ? null : jsonFields);
+        Result result = scan.match(variables);
+        if (result == Result.MATCH) {
+            level.update(variables);
+            fairnessKey.update(variables);
+            level.failures += level.latest.isEmpty() && !variables.isDeferred() ? 1 : 0;
+            fairnessKey.failures += fairnessKey.latest.isEmpty() && !variables.isDeferred() ? 1 : 0;
+        }
+        return scan.finish(variables, result);
+    }
+
+    public int filterFailures() {
+        return scan.failures();
+    }
+
+    /** Returns a text that is equal only for equal inputs, or an empty one if they are too large or not scalar. */
+    private static String signature(FilterProgram program, RecordVariables variables) {
+        StringBuilder signature = new StringBuilder("=");
+        for (Input input : program.inputs()) {
+            Object value = variables.find(input.variable()).orElse(null);
+            if (input.field() != null && value instanceof Map<?, ?> fields) {
+                signature.append('.');
+                value = fields.get(input.field());
+            }
+            if (value instanceof String text && signature.length() + text.length() <= SIGNATURE_LENGTH_MAX) {
+                signature.append(text.length()).append('"').append(text);
+            } else if (value == null || value instanceof Number || value instanceof Boolean || value instanceof NullValue) {
+                signature.append(value).append(';');
+            } else {
+                return "";
+            }
+        }
+        return signature.length() > SIGNATURE_LENGTH_MAX ? "" : signature.toString();
+    }
+
+    private static Optional<Integer> toLevel(Object value) {
+        double number = value instanceof Number it ? it.doubleValue() : -1;
+        return number >= 0 && number <= LEVEL_MAX && number == Math.rint(number) ? Optional.of((int) number) : Optional.empty();
+    }
+
+    private Optional<String> toKey(Object value) {
+        if (!(value instanceof String || value instanceof Number || value instanceof Boolean)) {
+            return Optional.empty();
+        }
+        // JSON can escape an unpaired surrogate. Encoding replaces it now, so the key is the same after a replay.
+        byte[] bytes = value.toString().getBytes(UTF_8);
+        String key = bytes.length <= KEY_BYTES_MAX ? new String(bytes, UTF_8) : shorten(bytes);
+        return Optional.of(keys.computeIfAbsent(key, Function.identity()));
+    }
+
+    private static String shorten(byte[] key) {
+        int end = KEY_PREFIX_BYTES_MAX;
+        while ((key[end] & 0xC0) == 0x80) { // The prefix must not end within a character.
+            end--;
+        }
+        return new String(key, 0, end, UTF_8) + '#' + HexFormat.of().toHexDigits(KEY_HASH.hash(key, 0, key.length, 0));
+    }
+}
