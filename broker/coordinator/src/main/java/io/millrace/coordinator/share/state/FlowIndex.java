@@ -214,9 +214,13 @@ final class FlowIndex {
         }
     }
 
-    /** A key keeps one lease free for its last attempts, which otherwise would wait for its whole backlog. */
+    /**
+     * A key keeps one lease free for its last attempts, which otherwise could wait for its whole backlog. That is never
+     * its only lease, because no member may be fit for a last attempt.
+     */
     private void refresh(Flow flow) {
-        boolean isReady = flow.deliverable > 0 && flow.key.leases + Math.min(1, flow.key.lastAttempts) < leasesMax;
+        int kept = flow.key.lastAttempts > 0 && leasesMax > 1 ? 1 : 0;
+        boolean isReady = flow.deliverable > 0 && flow.key.leases + kept < leasesMax;
         if (isReady && !flow.isReady) {
             levels.get(flow.level).ready.add(flow);
         } else if (!isReady && flow.isReady) {

@@ -104,6 +104,9 @@ final class LeaseManager {
     /** When consumers last asked for messages of each partition, or settled some. */
     private final Map<PartitionKey, Long> activeMillis = new HashMap<>();
 
+    /** If sending consumers to another broker leads to no lease by this time, they wait, so that they do not spin. */
+    private long sendsOnUntilMillis = Long.MAX_VALUE;
+
     LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker, LanePlanner lanes) {
         this.lanes = lanes;
         this.state = state;
@@ -125,7 +128,9 @@ final class LeaseManager {
         lastAttempts.onRequest(memberId, partition -> takesLastAttempt(selection, partition));
         List<TrackedMessage> chosen = choose(request, memberId, selection);
         int leaseMillis = state.settings.leaseMillis();
-        if (chosen.isEmpty() && belongsElsewhere(memberId, selection)) {
+        sendsOnUntilMillis = chosen.isEmpty() ? sendsOnUntilMillis : Long.MAX_VALUE;
+        if (chosen.isEmpty() && context.nowMillis < sendsOnUntilMillis && belongsElsewhere(memberId, selection)) {
+            sendsOnUntilMillis = Math.min(sendsOnUntilMillis, context.nowMillis + NEXT_REQUEST_MILLIS);
             return acquired(chosen);
         } else if (chosen.isEmpty()) {
             List<Long> waitIds = new ArrayList<>(List.of(++context.lastWaitId));

@@ -91,6 +91,7 @@ final class ShareGroup {
     }
 
     void onLoaded() {
+        state.reserved = state.cost();
         chargeOwner();
         if (state.header.getHasMembers()) {
             rejoinUntilMillis = context.nowMillis + state.settings.heartbeatMillis() + REJOIN_MILLIS;
@@ -288,6 +289,7 @@ final class ShareGroup {
         }
         deadLetters.startWrites();
         // Before the scans, which depend on the capacity that this event has used or freed.
+        state.reserved = new ShareWindow(state, context).reservation();
         chargeOwner();
         scans.startScans();
         charge(context.scans, scans.inFlightCount());
@@ -320,7 +322,7 @@ final class ShareGroup {
         charge(context.groups, 1);
         charge(context.members, members.size());
         charge(context.partitions, state.cursors.size());
-        charge(context.tracked, state.cost());
+        charge(context.tracked, state.reserved);
         charge(context.scans, scans.inFlightCount());
     }
 

@@ -80,6 +80,9 @@ final class ShareGroupState {
      */
     boolean damaged;
 
+    /** What the group holds of the coordinator's limit on tracked messages. It is not stored. */
+    int reserved;
+
     private final ShareContext context;
 
     /** The number of offsets in all {@link #receipts}. */

@@ -23,7 +23,14 @@ final class ShareWindow {
         this.state = state;
         this.limits = context.limits;
         this.opensLanes = context.lanesEnabled;
-        this.limit = (int) Math.min(limits.groupTrackedMax(), state.cost() + context.tracked.available(state.owner()));
+        this.limit =
+                (int) Math.min(limits.groupTrackedMax(), state.reserved + context.tracked.available(state.owner()));
+    }
+
+    /** Returns what the group must reserve. Without its free fifth, other groups could stop its cursors. */
+    int reservation() {
+        int cost = state.cost();
+        return state.lanes.laneCount() == 0 ? cost : Math.max(cost, Math.min(limit, cost + cost / 4));
     }
 
     int free() {

@@ -193,6 +193,7 @@ class FairDeliveryTest {
         assertThat(consume(1, 1)).extracting(Job::tenant).containsExactly("last");
         assertThat(consume(100, 1_000)).hasSize(100_000);
         assertThat(progress().getBacklog()).isEqualTo(900_000);
+        assertThat(machine.load().tracked()).isLessThanOrEqualTo(limits.groupTrackedMax());
     }
 
     @Test
@@ -274,6 +275,9 @@ class FairDeliveryTest {
         var decision = machine.handle(command.build(), now + 10_000);
         assertThat(decision.reply().getAcquired().getRunsList()).isEmpty();
         assertThat(decision.deferral()).isEmpty();
+        assertThat(machine.handle(command.build(), now + 11_000).deferral())
+                .as("it has not got there")
+                .isPresent();
     }
 
     @Test
@@ -287,6 +291,30 @@ class FairDeliveryTest {
             shared.addAll(settle(acquire(20, 0), Action.ACKNOWLEDGE));
         }
         assertThat(count(shared, Job::tenant).get("t0")).isGreaterThan(400);
+    }
+
+    @Test
+    void otherGroupsThatFillTheCoordinatorDoNotHideUrgentMessages() {
+        produce(0, BACKLOG, i -> new Job(0, "t" + i, 0));
+        join();
+        for (int i = 0; i < 9; i++) {
+            send(ShareCommands.heartbeat(
+                    "g" + i, "a", List.of(ShareCommands.subscribedTopic("t", TOPIC, 1)), RunAs.NONE));
+            send(ShareCommands.acquire("g" + i, "a", TOPIC, 1, 0));
+        }
+        for (int i = 0; i < 3; i++) {
+            produce(0, 2, n -> new Job(9 * n, "late", 0));
+            assertThat(consume(1, 1)).extracting(Job::level).containsExactly(9);
+        }
+    }
+
+    @Test
+    void lastAttemptThatNoMemberMayTakeDoesNotStopItsKey() {
+        produce(0, 10, i -> new Job(0, "a", 0));
+        join("fairness.max.leases=1", "max.retries=1", "retry.backoff.ms=0");
+        acquire(1);
+        now += 30_000;
+        drain();
     }
 
     private void produce(int partition, int count, IntFunction<Job> job) {
@@ -394,7 +422,7 @@ class FairDeliveryTest {
     }
 
     private void collect(StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change) {
-        assertThat(machine.load().tracked()).isLessThan(limits.groupTrackedMax() + 4 * limits.groupTrackedMin());
+        assertThat(machine.load().tracked()).isLessThan(limits.trackedMax() + 10 * limits.groupTrackedMin());
         log.addAll(change.records());
         wakeUps += change.completions().size();
         change.effects().stream()
@@ -419,7 +447,7 @@ class FairDeliveryTest {
 
     private ShareResult read(ShareEffect.Scan scan) {
         if (scan.offset() < 0) {
-            return new ShareResult.Scanned("g", scan.id(), List.of(), 0, 0);
+            return new ShareResult.Scanned(scan.group(), scan.id(), List.of(), 0, 0);
         }
         List<Long> offsets = scan.offsets().isEmpty()
                 ? LongStream.range(scan.offset(), endOf(scan))
@@ -431,7 +459,7 @@ class FairDeliveryTest {
                 .filter(offset -> offset >= logStart)
                 .map(offset -> scanned(new MessageLocation(scan.partition(), offset), scan.classification()))
                 .toList();
-        return new ShareResult.Scanned("g", scan.id(), found, offsets.get(offsets.size() - 1) + 1, logStart);
+        return new ShareResult.Scanned(scan.group(), scan.id(), found, offsets.get(offsets.size() - 1) + 1, logStart);
     }
 
     private StoredShareMessage scanned(MessageLocation at, Classification expressions) {
