@@ -84,8 +84,8 @@ public final class RecordClassifier {
     private final SchemaLookup schemas;
     private final boolean classifies;
 
-    /** Contains null if an expression needs all fields. */
-    private final Set<@Nullable String> jsonFields = new HashSet<>();
+    private final Set<String> jsonFields = new HashSet<>();
+    private boolean needsAllFields;
 
     /** Lets the messages of one key share a string while the group tracks them. */
     private final Map<String, String> keys = new HashMap<>();
@@ -104,7 +104,8 @@ public final class RecordClassifier {
         if (compiled.program != null) {
             compiled.program.inputs().stream()
                     .filter(input -> input.variable().equals("json"))
-                    .forEach(input -> jsonFields.add(input.field()));
+                    .forEach(input -> Optional.ofNullable(input.field())
+                            .ifPresentOrElse(jsonFields::add, () -> needsAllFields = true));
         }
         return compiled;
     }
@@ -116,7 +117,7 @@ public final class RecordClassifier {
         } else if (!classifies) {
             return scan.test(record);
         }
-        var variables = new RecordVariables(record, schemas, jsonFields.contains(null) ? null : jsonFields);
+        var variables = new RecordVariables(record, schemas, needsAllFields ? null : jsonFields);
         Result result = scan.match(variables);
         if (result == Result.MATCH) {
             level.update(variables);
