@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
@@ -21,6 +22,7 @@ import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -189,6 +191,18 @@ final class KafkaLoadClient implements LoadClient {
         admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group), List.of(change)))
                 .all()
                 .get();
+    }
+
+    @Override
+    public void deleteQueue(String group) throws Exception {
+        try {
+            admin.deleteShareGroups(List.of(group)).all().get();
+        } catch (ExecutionException e) {
+            // A consumer may have closed without leaving. A few remaining groups do no harm.
+            if (!(e.getCause() instanceof GroupNotEmptyException)) {
+                throw e;
+            }
+        }
     }
 
     @Override

@@ -51,6 +51,9 @@ public interface LoadClient extends AutoCloseable {
     /** Creates a share group, or its equivalent, that starts at the topic's beginning. */
     void createQueue(String topic, String group, int partitions) throws Exception;
 
+    /** Deletes a group whose consumers have closed, if keeping it could slow later groups down. */
+    default void deleteQueue(String group) throws Exception {}
+
     /**
      * Starts a consumer of that group on its own thread. It acknowledges every message.
      *

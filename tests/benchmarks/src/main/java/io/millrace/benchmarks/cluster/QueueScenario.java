@@ -50,7 +50,9 @@ final class QueueScenario {
 
     TaskResult run() throws Exception {
         while (measuredSeconds < task.seconds()) {
-            consume("group-" + UUID.randomUUID());
+            String group = "group-" + UUID.randomUUID();
+            consume(group);
+            client.deleteQueue(group);
         }
         return new TaskResult(
                 null,

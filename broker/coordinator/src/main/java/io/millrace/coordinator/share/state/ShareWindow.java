@@ -46,9 +46,13 @@ final class ShareWindow {
         return opensLanes && 9L * free() > limit;
     }
 
-    /** Returns how many deliverable messages the group tries to keep for each partition. */
+    /**
+     * Returns how many deliverable messages the group tries to keep for each partition. A stopped group keeps them too,
+     * so each takes only a small part of what the others have left.
+     */
     int partitionStock() {
-        return Math.max(1, limits.readAhead() / Math.max(1, state.cursors.size()));
+        int total = Math.min(limits.readAhead(), Math.max(limits.groupTrackedMin(), limit / 15));
+        return Math.max(1, total / Math.max(1, state.cursors.size()));
     }
 
     /** Returns whether a message must open a lane, because enough messages like it are tracked. */

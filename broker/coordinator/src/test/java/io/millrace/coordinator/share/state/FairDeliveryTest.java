@@ -41,7 +41,7 @@ class FairDeliveryTest {
     private final List<KeyedRecord<StoredShareRecord>> log = new ArrayList<>();
     private final List<ShareEffect.Scan> scans = new ArrayList<>();
     private final Set<MessageLocation> acknowledged = new HashSet<>();
-    private ShareLimits limits = new ShareLimits(10, 10, 10, 15_000, 20_000, 20, 1_000, 2_000);
+    private ShareLimits limits = new ShareLimits(100, 10, 10, 15_000, 20_000, 20, 1_000, 2_000);
     private ShareStateMachine machine = new ShareStateMachine(limits, 1);
     private long now = 1_000;
     private long logStart;
@@ -297,7 +297,7 @@ class FairDeliveryTest {
     void otherGroupsThatFillTheCoordinatorDoNotHideUrgentMessages() {
         produce(0, BACKLOG, i -> new Job(0, "t" + i, 0));
         join();
-        for (int i = 0; i < 9; i++) {
+        for (int i = 0; i < 60; i++) {
             send(ShareCommands.heartbeat(
                     "g" + i, "a", List.of(ShareCommands.subscribedTopic("t", TOPIC, 1)), RunAs.NONE));
             send(ShareCommands.acquire("g" + i, "a", TOPIC, 1, 0));
@@ -315,6 +315,23 @@ class FairDeliveryTest {
         acquire(1);
         now += 30_000;
         drain();
+    }
+
+    @Test
+    void stoppedGroupsWithABacklogLeaveMemoryForANewOne() {
+        limits = ShareLimits.DEFAULT;
+        produce(0, BACKLOG, i -> new Job(0, "", 0));
+        load();
+        for (int i = 0; i < 30; i++) {
+            send(ShareCommands.heartbeat(
+                    "g" + i, "a", List.of(ShareCommands.subscribedTopic("t", TOPIC, 1)), RunAs.NONE));
+            send(ShareCommands.acquire("g" + i, "a", TOPIC, 1, 0));
+        }
+        heartbeat();
+        acquire(0);
+        for (int i = 0; i < 10; i++) {
+            assertThat(acquire(200)).hasSize(200);
+        }
     }
 
     private void produce(int partition, int count, IntFunction<Job> job) {
@@ -422,7 +439,7 @@ class FairDeliveryTest {
     }
 
     private void collect(StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change) {
-        assertThat(machine.load().tracked()).isLessThan(limits.trackedMax() + 10 * limits.groupTrackedMin());
+        assertThat(machine.load().tracked()).isLessThan(limits.trackedMax() + 60 * limits.groupTrackedMin());
         log.addAll(change.records());
         wakeUps += change.completions().size();
         change.effects().stream()
