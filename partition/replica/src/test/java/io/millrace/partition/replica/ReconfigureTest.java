@@ -87,6 +87,8 @@ class ReconfigureTest {
         assertThat(group.produce(ref(first), "flushed")).isInstanceOf(Produced.class);
         group.reconfigure(FlushPolicy.OS, Retention.FOREVER, NO_DEDUP);
         awaitProcessed();
+        // The switch ends with one fsync. This record is acknowledged after it, and may be part of it.
+        assertThat(group.produce(ref(first), "either")).isInstanceOf(Produced.class);
         disk.hangFsyncs();
         try {
             assertThat(group.produce(ref(first), "written")).isInstanceOf(Produced.class);
@@ -94,7 +96,7 @@ class ReconfigureTest {
             disk.resume();
         }
         LeaderObserved second = afterPowerLoss(first);
-        assertThat(group.readAll(ref(second))).containsExactly("flushed");
+        assertThat(group.readAll(ref(second))).startsWith("flushed").doesNotContain("written");
     }
 
     @Test
