@@ -37,6 +37,9 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     /** A large frame keeps its turn while it arrives fast enough to be complete within this many seconds. */
     private static final int TURN_SECONDS = 10;
 
+    /** A turn is timed in ticks, so that a pause of this process counts as one tick, and not against the sender. */
+    private static final int TICKS_PER_SECOND = 10;
+
     private static final int CREDIT_BYTES_MAX = 512 << 10;
 
     private static final byte[] EMPTY = new byte[0];
@@ -361,15 +364,18 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** A slow frame continues without its turn, so that a stalled sender delays the others by about a second. */
-    private void checkTurn(LargeFrameQueue.Turn started, int seconds) {
+    private void checkTurn(LargeFrameQueue.Turn started, int ticks) {
         if (!started.equals(turn)) {
             return;
         }
         setAwaitingTurn(false);
-        if (bodyBytesRead <= (long) length * seconds / TURN_SECONDS) {
+        if (ticks % TICKS_PER_SECOND == 0
+                && bodyBytesRead <= (long) length * (ticks / TICKS_PER_SECOND) / TURN_SECONDS) {
             endTurn();
         } else {
-            var unused = context().executor().schedule(() -> checkTurn(started, seconds + 1), 1, TimeUnit.SECONDS);
+            var unused = context()
+                    .executor()
+                    .schedule(() -> checkTurn(started, ticks + 1), 1_000 / TICKS_PER_SECOND, TimeUnit.MILLISECONDS);
         }
     }
 

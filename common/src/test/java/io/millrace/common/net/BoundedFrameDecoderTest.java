@@ -52,8 +52,11 @@ class BoundedFrameDecoderTest {
         }
 
         void elapse(int seconds) {
-            channel.advanceTimeBy(seconds, TimeUnit.SECONDS);
             channel.runPendingTasks();
+            for (int i = 0; i < 10 * seconds; i++) {
+                channel.advanceTimeBy(100, TimeUnit.MILLISECONDS);
+                channel.runPendingTasks();
+            }
         }
     }
 
@@ -178,5 +181,13 @@ class BoundedFrameDecoderTest {
         assertThat(reading(stalled, next)).hasSize(2);
         stalled.more(849);
         assertThat(stalled.channel.inboundMessages()).hasSize(1);
+    }
+
+    @Test
+    void pauseOfTheBrokerDoesNotCostALargeFrameItsTurn() {
+        Connection first = large("a");
+        Connection next = large("a");
+        first.channel.advanceTimeBy(2, TimeUnit.SECONDS);
+        assertThat(reading(first, next)).containsExactly(first);
     }
 }
