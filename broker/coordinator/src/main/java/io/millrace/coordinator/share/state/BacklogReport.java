@@ -32,7 +32,7 @@ public record BacklogReport(List<PriorityBacklog> levels, List<FairnessKeyBacklo
         }
         Map<Integer, FairnessKeyBacklog.Builder> levels = new TreeMap<>(Comparator.reverseOrder());
         Map<String, FairnessKeyBacklog.Builder> keys = new HashMap<>();
-        // A restore adds messages before their cursors, and only the topics of cursors decide who may see the report.
+        // A restore adds messages before their cursors, and authorization checks only the topics that have cursors.
         Set<Long> topicIds = new HashSet<>();
         state.cursors.keySet().forEach(partition -> topicIds.add(partition.topicId()));
         for (TrackedMessage message : state.messages) {

@@ -7,6 +7,8 @@ import io.millrace.protocol.PartitionKey;
 /**
  * The division of a group's memory during one event. The unit is one tracked message, and lanes count too.
  *
+ * <p>A lane's <em>stock</em> is its read-ahead: the tracked messages of the same level, flow or record key.
+ *
  * <p>From four fifths of the limit, the flows of a level share one lane, whose runs are long. From eight ninths, cursors
  * add nothing to lanes. The rest is for the messages that leave them.
  */
