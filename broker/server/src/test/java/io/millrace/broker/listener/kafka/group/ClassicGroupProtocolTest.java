@@ -194,10 +194,10 @@ class ClassicGroupProtocolTest {
     void theLargestGroupFitsIntoTheLog() throws IOException {
         byte[] incompressible = new byte[(1 << 20) - 1_000];
         new Random(1).nextBytes(incompressible);
-        JoinGroupRequestData join = join("large", "");
+        JoinGroupRequestData join = join("largest", "");
         join.protocols().find("p").setMetadata(incompressible);
         JoinGroupResponseData joined = client.call(join, 3, JoinGroupResponseData.class);
-        SyncGroupRequestData sync = syncRequest("large", joined);
+        SyncGroupRequestData sync = syncRequest("largest", joined);
         sync.assignments().get(0).setAssignment(incompressible);
 
         assertThat(client.call(sync, 5, SyncGroupResponseData.class).assignment())
