@@ -1,5 +1,8 @@
 package io.millrace.requests;
 
+import io.millrace.requests.health.CopierReports;
+import io.millrace.node.cluster.controller.MetadataReader;
+import io.millrace.requests.standby.StandbyApi;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.route.RouteCoordinatorClient;
@@ -101,7 +104,7 @@ public record Apis(
         ClusterApi cluster,
         InspectionApi inspection,
         RouteApi routes,
-        SchemaApi schemas,
+        SchemaApi schemas, StandbyApi standby,
         SecurityApi security,
         Authenticator authenticator,
         AccessControl access,
@@ -130,7 +133,7 @@ public record Apis(
             PerOwner<PartitionReader> reader,
             LeaderView leaders,
             LedPartitions ledPartitions,
-            ControllerClient controllerClient,
+            ControllerClient controllerClient, MetadataReader metadataReader, CopierReports copierReports,
             LeaderTransferClient leaderTransfers,
             ProducerIdManager producerIds,
             SchedulerClient schedulers,
@@ -315,7 +318,7 @@ public record Apis(
                                 backend.topics()::metadata, backend.gateway().as(owner), backend.controllerClient()),
                         timeouts,
                         executor),
-                new SchemaApi(access, backend.schemas(), timeouts),
+                new SchemaApi(access, backend.schemas(), timeouts), new StandbyApi(access, backend.topics(), backend.metadataReader(), backend.controllerClient(), backend.gateway(), backend.copierReports(), timeouts),
                 security,
                 backend.authenticator(),
                 access,

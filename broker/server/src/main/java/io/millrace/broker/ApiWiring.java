@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import io.millrace.requests.health.CopierReports;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -45,6 +46,7 @@ final class ApiWiring {
     final Apis apis;
     final HealthService health;
 
+    private final CopierReports copierReports = new CopierReports(NodeWiring::monotonicMillis);
     private final ActorContext<?> context;
     private final ProcessResources resources;
     private final BrokerSettings settings;
@@ -73,7 +75,7 @@ final class ApiWiring {
         return new Apis.Backend(
                 newAuthenticator(),
                 resources.tls(),
-                new AccessControl(node.authorizer(this::currentMetadata), resources.audit),
+                new AccessControl(node.authorizer(this::currentMetadata), resources.audit, () -> node.topics.metadata().role()),
                 node.quotas,
                 node.metadata::current,
                 resources.metrics::scrape,
@@ -83,8 +85,7 @@ final class ApiWiring {
                 coordinators.reader,
                 node.leaders,
                 node.ledPartitions,
-                node.controllerClient,
-                new LeaderTransferClient(context.getSystem(), node.controller),
+                node.controllerClient, node.metadataReader, copierReports, new LeaderTransferClient(context.getSystem(), node.controller),
                 node.producerIds,
                 coordinators.schedulers,
                 coordinators.groups,

@@ -1,5 +1,7 @@
 package io.millrace.cli.support;
 
+import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 import io.millrace.client.MillraceClient;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
@@ -21,7 +23,9 @@ public abstract class ClientCommand implements Runnable {
     @Mixin
     private final ConnectionOptions connection = new ConnectionOptions();
 
-    protected ClientCommand(Console console) {
+    private MillraceClient.@Nullable Builder builder;
+
+protected ClientCommand(Console console) {
         this.console = console;
     }
 
@@ -29,7 +33,8 @@ public abstract class ClientCommand implements Runnable {
     public final void run() {
         rejectOptionsOfParents();
         validate();
-        try (MillraceClient client = connection.client(console)) {
+        builder = connection.builder(console);
+try (MillraceClient client = ConnectionOptions.build(builder)) {
             run(client);
         }
     }
@@ -53,7 +58,12 @@ public abstract class ClientCommand implements Runnable {
 
     protected abstract void run(MillraceClient client);
 
-    /** Returns how long to wait while the cluster makes no progress. */
+    /** Creates another client of the same cluster, for the copier that holds this version of its role. */
+public final MillraceClient newCopierClient(String clusterId, long roleVersion) {
+return Objects.requireNonNull(builder).clusterId(clusterId).roleVersion(roleVersion).build();
+}
+
+/** Returns how long to wait while the cluster makes no progress. */
     public final Duration timeout() {
         return connection.timeout();
     }

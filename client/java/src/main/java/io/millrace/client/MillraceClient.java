@@ -1,5 +1,7 @@
 package io.millrace.client;
 
+import io.millrace.client.internal.admin.DefaultStandbyAdmin;
+import io.millrace.client.admin.StandbyAdmin;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
@@ -427,6 +429,13 @@ public final class MillraceClient implements AutoCloseable {
     }
 
     /**
+     * Returns the operations on the cluster's role as a primary or a standby.
+     *
+     * @return a view that uses this client's connections
+     */
+    public StandbyAdmin standby() { return new DefaultStandbyAdmin(caller); }
+
+    /**
      * Returns how long brokers have delayed this client's requests because of its quota.
      *
      * @return the totals since the client was created, for all its producers, consumers and readers
@@ -491,6 +500,7 @@ public final class MillraceClient implements AutoCloseable {
         private RetryPolicy retryPolicy = RetryPolicy.DEFAULT;
         private String rack = "";
         private String clusterId = "";
+private long roleVersion;
         private Transport transport = Transport.AUTO;
         private Tracing tracing = Tracing.NONE;
         private @Nullable TlsSettings tls;
@@ -590,9 +600,16 @@ public final class MillraceClient implements AutoCloseable {
          * @return this builder
          */
         public Builder clusterId(String expectedClusterId) {
-            clusterId = expectedClusterId;
-            return this;
-        }
+            clusterId = expectedClusterId; return this; }
+
+        /**
+         * Makes this the client of a standby's copier, which may change a read-only cluster. It needs a super user. Once
+         * the role has changed again, all its gRPC calls fail with {@link ErrorCode#ROLE_CHANGED}.
+         *
+         * @param version the version of the role that the copier has made, or 0 for an ordinary client
+         * @return this builder
+         */
+        public Builder roleVersion(long version) { roleVersion = version; return this; }
 
         /**
          * Sets the protocol for produce and fetch requests. The default is {@link Transport#AUTO}.
@@ -675,7 +692,7 @@ public final class MillraceClient implements AutoCloseable {
             ExecutorService executor = ClientThreads.pool();
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);
             SystemTimers timers = new SystemTimers(executor);
-            ClusterIdPin pin = new ClusterIdPin(clusterId);
+            ClusterIdPin pin = new ClusterIdPin(clusterId, roleVersion);
             return new MillraceClient(
                     settings,
                     address -> open(address, executor, pin, security),

@@ -1,5 +1,6 @@
 package io.millrace.controller.api;
 
+import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.typed.ActorRef;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.databind.annotation.JsonTypeIdResolver;
@@ -282,6 +283,10 @@ public sealed interface ControllerCommand extends JacksonSerializable {
      */
     @SerialName("controller.upgrade-features")
     record UpgradeFeatures(int level, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
+
+    /** Changes the cluster's role. Replies: those of {@link UpgradeFeatures}, with the count 0 if it came too late. */
+    @SerialName("controller.change-role")
+    record ChangeRole(ClusterRole role, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
     /**
      * Changes the dynamic settings of one broker or of all brokers. Replies: {@link ControllerReply.Changed} (with the

@@ -93,7 +93,10 @@ public final class DecisionLog {
         if (request instanceof ControllerCommand.SetVoter set) {
             return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
         }
-        if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
+        if (request instanceof ControllerCommand.ChangeRole change) {
+return "change the role to " + change.role().kind() + ", version " + change.role().version();
+}
+if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
             return "upgrade to feature level " + upgrade.level();
         }
         if (request instanceof ControllerCommand.ChangeSecurity security) {

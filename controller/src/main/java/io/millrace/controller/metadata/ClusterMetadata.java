@@ -1,5 +1,6 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -36,6 +37,7 @@ import org.pcollections.TreePMap;
  * @param security the users, ACL rules and quotas
  * @param featureLevel selects the formats that brokers may write; it never falls, and all registered brokers support it
  * @param members the decisions about the Akka cluster
+ * @param role whether the cluster is a primary or a standby
  */
 public record ClusterMetadata(
         Optional<String> clusterId,
@@ -49,8 +51,7 @@ public record ClusterMetadata(
         MetadataQuorum quorum,
         SecurityMetadata security,
         int featureLevel,
-        MemberDecisions members,
-        long appliedIndex) {
+        MemberDecisions members, ClusterRole role, long appliedIndex) {
 
     /**
      * The hard limit, regardless of the controller's settings. All replicas must agree on it, so it must never be
@@ -105,7 +106,7 @@ public record ClusterMetadata(
                 MetadataQuorum.UNKNOWN,
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
-                MemberDecisions.NONE,
+                MemberDecisions.NONE, ClusterRole.INITIAL,
                 appliedIndex);
     }
 
@@ -236,7 +237,10 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.ChangeSecurity change) {
             return SecurityRules.apply(advanced, change);
         }
-        if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
+        if (command instanceof MetadataCommand.ChangeRole change) {
+return advanced.changeRole(change.role());
+}
+if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
             return advanced.upgradeFeatures(upgrade.level());
         }
         throw new IllegalStateException("Unhandled command: " + command);
@@ -476,6 +480,14 @@ public record ClusterMetadata(
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
     }
 
+    private Applied changeRole(ClusterRole wanted) {
+        if (wanted.version() <= role.version()) {
+            return new Applied(this, new MetadataResult.Changed(wanted.equals(role) ? 1 : 0));
+        }
+        return role.refusalOf(wanted).map(problem -> reject(new MetadataResult.Invalid(problem)))
+                .orElseGet(() -> new Applied(with(next -> next.role = wanted), new MetadataResult.Changed(1)));
+    }
+
     private Applied upgradeFeatures(int level) {
         if (level == featureLevel) {
             return new Applied(this, new MetadataResult.Changed(0));
@@ -640,6 +652,7 @@ public record ClusterMetadata(
         SecurityMetadata security = security();
         int featureLevel = featureLevel();
         MemberDecisions members = members();
+ClusterRole role = role();
         long appliedIndex = appliedIndex();
 
         ClusterMetadata build() {
@@ -655,8 +668,7 @@ public record ClusterMetadata(
                     quorum,
                     security,
                     featureLevel,
-                    members,
-                    appliedIndex);
+                    members, role, appliedIndex);
         }
     }
 }

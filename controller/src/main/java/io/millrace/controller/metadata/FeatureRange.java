@@ -37,6 +37,9 @@ public record FeatureRange(int min, int max) {
     /** The level that adds lanes, priorities and fairness keys to share groups (decision 077). */
     public static final int LANES = 3;
 
+    /** The level that adds the roles of clusters and the seals of partitions (decision 078). */
+    public static final int STANDBY = 3;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 3);
 

@@ -1,5 +1,6 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
 import java.util.List;
 import java.util.NavigableMap;
@@ -173,6 +174,9 @@ public sealed interface MetadataCommand {
      * @param id the same for all attempts of a request; a repeated change succeeds without being applied again
      */
     record ChangeSecurity(long epoch, UUID id, SecurityChange change) implements MetadataCommand {}
+
+    /** Replaces the cluster's role with its next version. It changes nothing if another change has come first. */
+    record ChangeRole(long epoch, ClusterRole role) implements MetadataCommand {}
 
     /** Raises the feature level, if every broker supports the new one. */
     record UpgradeFeatures(long epoch, int level) implements MetadataCommand {}

@@ -1,5 +1,6 @@
 package io.millrace.controller.quorum;
 
+import io.millrace.protocol.standby.ClusterRole;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
@@ -71,7 +72,8 @@ public final class MetadataCodec {
             Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
             Map.entry("upgrade-features", MetadataCommand.UpgradeFeatures.class),
-            Map.entry("start-generation", MetadataCommand.StartGeneration.class),
+            Map.entry("change-role", MetadataCommand.ChangeRole.class),
+Map.entry("start-generation", MetadataCommand.StartGeneration.class),
             Map.entry("down-members", MetadataCommand.DownMembers.class),
             Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
 
@@ -106,7 +108,24 @@ public final class MetadataCodec {
 
     /** The mix-in that writes the version before the fields of a snapshot. */
     @JsonAppend(prepend = true, attrs = @JsonAppend.Attr(VERSION_FIELD))
-    private interface Versioned {}
+    private interface Versioned {
+        @JsonInclude(value = JsonInclude.Include.CUSTOM, valueFilter = InitialRole.class)
+        @SuppressWarnings("UnusedMethod")
+        ClusterRole role();
+    }
+
+    /** The filter that omits the initial role, which gives the format of 2.0.0. Jackson omits what it equals. */
+    private static final class InitialRole {
+        @Override
+        public boolean equals(Object role) {
+            return ClusterRole.INITIAL.equals(role);
+        }
+
+        @Override
+        public int hashCode() {
+            return ClusterRole.INITIAL.hashCode();
+        }
+    }
 
     /** The mix-in that omits a topic's empty owner, which gives the format of 1.0.0. */
     private interface OptionalOwner {
@@ -212,6 +231,7 @@ public final class MetadataCodec {
             ObjectNode state = withoutVersion(readState(parser));
             state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
             state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
+state.putIfAbsent("role", JSON.valueToTree(ClusterRole.INITIAL));
             if (state.get("security") instanceof ObjectNode security) {
                 security.putIfAbsent("revoked", JSON.createArrayNode()); // omitted if it is empty
                 security.path("quotas").forEach(MetadataCodec::addAbsentLimits);

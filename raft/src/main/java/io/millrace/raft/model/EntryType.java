@@ -20,9 +20,11 @@ public enum EntryType {
     /** The current time on the leader's clock, for use by the state machine. */
     TIME(6),
     /** A new manifest of the partition's remote log. The state machine defines the payload. Needs feature level 2. */
-    MANIFEST(7);
+    MANIFEST(7),
+    /** The seal of a partition in a read-only cluster. The state machine defines the payload. Needs feature level 3. */
+    SEAL(8);
 
-    private static final EntryType LATEST = MANIFEST;
+    private static final EntryType LATEST = SEAL;
 
     private final byte code;
 
@@ -53,6 +55,7 @@ public enum EntryType {
             case 5 -> DIGEST;
             case 6 -> TIME;
             case 7 -> MANIFEST;
+case 8 -> SEAL;
             default -> throw new IllegalArgumentException("unknown entry type code " + code);
         };
     }

@@ -1,5 +1,6 @@
 package io.millrace.node.replicas;
 
+import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -233,7 +234,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                     openQueue.onStarted(id);
                     return PartitionActor.create(
                             () -> spec(id, latest(topic)),
-                            () -> live.get().partition(),
+                            () -> live.get().partition(), topic.hasInternalName() ? () -> ClusterRole.INITIAL : () -> view.current().role(),
                             contextOf(topic, context),
                             observer);
                 });

@@ -204,7 +204,18 @@ public sealed interface PartitionRequest {
         }
     }
 
-    /** Advances the log start offset, as in {@link PartitionCommand.DeleteRecords}. */
+    /** Commits a seal, as in {@link PartitionCommand.SealPartition}. */
+record SealPartition(long roleVersion, long discardFrom, long skipTo) implements PartitionRequest {
+@Override
+public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
+return new PartitionCommand.SealPartition(requestId, roleVersion, discardFrom, skipTo, replyTo);
+}
+
+@Override
+public boolean isChange() { return true; }
+}
+
+/** Advances the log start offset, as in {@link PartitionCommand.DeleteRecords}. */
     record DeleteRecords(long offset) implements PartitionRequest {
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {

@@ -1,5 +1,6 @@
 package io.millrace.node.routing;
 
+import io.millrace.node.error.ClusterError;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -261,7 +262,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             fail(
                     request,
                     new PartitionError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
-        } else if (reply instanceof PartitionReply.DiskFull) {
+        } else if (reply instanceof PartitionReply.Fenced) {
+// The API has admitted the request, so one of the two brokers is about to learn of a new role.
+fail(request, ClusterError.BrokerNotReady.ROLE_CHANGING);
+} else if (reply instanceof PartitionReply.DiskFull) {
             fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));
         } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {
             fail(

@@ -149,6 +149,7 @@ public final class AdminApi {
     public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, RequestContext context) {
         return access.asSuperUser(context, "restore-topic", AuditDetails.of(request), () -> {
             var unused = topics.metadata(); // Fails until the cluster id is known.
+access.requireWritable(context);
             refuseRestoreSource(request.getSettingsMap());
             return tiering.findRestoreSource(request.getSourceUrl(), request.getSourceTopic())
                     .thenCompose(source -> {
@@ -338,7 +339,8 @@ public final class AdminApi {
     }
 
     private ControllerClient controllerFor(RequestContext context, String topic, Operation... operations) {
-        return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
+        access.requireWritable(context);
+return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
     }
 
     private CompletionStage<AlterTopicResponse> alter(

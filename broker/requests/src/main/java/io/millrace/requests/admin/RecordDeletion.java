@@ -47,7 +47,8 @@ public final class RecordDeletion {
     }
 
     private CompletionStage<DeleteRecordsResponse> delete(DeleteRecordsRequest request, RequestContext context) {
-        if (TopicName.isInternal(request.getTopic())) {
+        access.requireWritable(context);
+if (TopicName.isInternal(request.getTopic())) {
             throw new RequestError.InvalidRequest("topic", "records cannot be deleted from internal topics")
                     .asException();
         }

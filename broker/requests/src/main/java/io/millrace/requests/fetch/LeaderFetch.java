@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -356,7 +357,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             return fetched(LogSlice.EMPTY, at);
         }
         LogSlice slice = LogSlice.from(leader.log().readCached(offset, at.commitIndex(), maxBytes), offset, maxBytes);
-        if (slice.recordCount(0) == 0
+        if (slice.recordCount(0) == 0 || CommittedBatches.hasDiscarded(slice, leader.seal())
                 || offset < Math.max(leader.log().compactedEndOffset(), leader.restoredEndOffset())) {
             return null;
         } else if (mode.readCommitted()

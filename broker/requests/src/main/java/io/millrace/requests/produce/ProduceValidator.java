@@ -117,12 +117,13 @@ public final class ProduceValidator {
      * @param kafkaClient whether the size limit applies to batches, and their maximum timestamp is corrected
      * @param transactional true if the request has a transaction, or if its caller has named a transactional id
      * @param trustedImport whether a super user imports it. A backup can have records from before {@link RecordLimits}.
+     * @param roleVersion the version of the cluster's role if a standby's copier imports it, otherwise 0
      * @param onDecompressed gets an upper bound on the decompressed bytes of each batch
      */
     record Options(
             boolean kafkaClient,
             boolean transactional,
-            boolean trustedImport,
+            boolean trustedImport, long roleVersion,
             IntConsumer onDecompressed,
             SchemaRules schemas) {}
 
@@ -134,7 +135,7 @@ public final class ProduceValidator {
     ValidatedProduce validate(ProduceRequest request) {
         return validate(
                 request,
-                new Options(false, request.hasTransaction(), false, bytes -> {}, new SchemaRules(SchemaLookup.none())));
+                new Options(false, request.hasTransaction(), false, 0, bytes -> {}, new SchemaRules(SchemaLookup.none())));
     }
 
     ValidatedProduce validate(ProduceRequest request, Options options) {
@@ -147,7 +148,7 @@ public final class ProduceValidator {
         }
         TopicSettings settings = settingsCache.of(topic);
         if (request.getPreserveOffsets()) {
-            return validateImport(topic, settings, request, options.trustedImport());
+            return validateImport(topic, settings, request, options);
         }
         options.schemas().configure(topic.name(), settings);
         return switch (request.getPayloadCase()) {
@@ -287,23 +288,22 @@ public final class ProduceValidator {
     // Encoded batches.
 
     private ValidatedProduce validateImport(
-            TopicMetadata topic, TopicSettings settings, ProduceRequest request, boolean trusted) {
+            TopicMetadata topic, TopicSettings settings, ProduceRequest request, Options options) {
         PartitionTarget target = topics.partition(topic, request.getPartition());
         Bytes bytes = ByteStrings.takeOwnership(request.getRecordBatches());
         if (bytes.size() > requestBytesMax) {
             throw new RecordError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
-        } else if (settings.deduplication().isPresent()) {
-            throw new RequestError.InvalidRequest("preserve_offsets", "needs a topic without deduplication")
+        } else if (settings.deduplication().isPresent() && options.roleVersion() == 0) { throw new RequestError.InvalidRequest("preserve_offsets", "needs a topic without deduplication")
                     .asException();
         }
         try {
-            int recordCount = checkImported(bytes, request, trusted);
+            int recordCount = checkImported(bytes, request, options.trustedImport());
             Payload payload = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
             return new ValidatedProduce(
                     settings,
                     target,
                     new PartitionRequest.Produce(
-                            payload, recordCount, Payload.EMPTY, 0, false, true, SequencePolicy.STRICT),
+                            payload, recordCount, Payload.EMPTY, options.roleVersion(), false, true, SequencePolicy.STRICT),
                     new ValidationResults(),
                     false,
                     Optional.empty());

@@ -1,5 +1,6 @@
 package io.millrace.requests.request;
 
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.controller.api.Grant;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
@@ -33,7 +34,10 @@ public final class AccessControl {
     private final Authorizer authorizer;
     private final AuditLog audit;
 
-    public AccessControl(Authorizer authorizer, AuditLog audit) {
+    private final Supplier<ClusterRole> role;
+
+public AccessControl(Authorizer authorizer, AuditLog audit, Supplier<ClusterRole> role) {
+this.role = role;
         this.authorizer = authorizer;
         this.audit = audit;
     }
@@ -84,6 +88,41 @@ public final class AccessControl {
         if (!allows(caller, operation, resource)) {
             throw deny(caller, operation, resource).asException();
         }
+    }
+
+    /**
+     * Checks that the cluster's role lets the caller change what a standby copies. Call it after the authorization.
+     *
+     * @throws ApiException NOT_PRIMARY in a read-only cluster unless the caller is its copier, or BROKER_NOT_READY
+     *     while the cluster is becoming the primary
+     */
+    public void requireWritable(RequestContext caller) {
+        ClusterRole current = role.get();
+        if (caller.roleVersion() != 0) {
+            requireRoleVersion(caller, caller.roleVersion());
+        }
+        if (!current.admits(caller.roleVersion())) {
+            ApiError error = current.kind() == ClusterRole.Kind.PROMOTING || caller.roleVersion() != 0
+                    ? ClusterError.BrokerNotReady.ROLE_CHANGING
+                    : new ClusterError.NotPrimary(current.peer().clusterId(), current.peer().address());
+            throw error.asException();
+        }
+    }
+
+    /**
+     * Checks that the caller is a super user that holds the current version of the cluster's role, and returns the role.
+     *
+     * @throws ApiException NOT_AUTHORIZED, ROLE_CHANGED, or BROKER_NOT_READY if this broker does not know the version yet
+     */
+    public ClusterRole requireRoleVersion(RequestContext caller, long version) {
+        requireSuperUser(caller);
+        ClusterRole current = role.get();
+        if (version < current.version()) {
+            throw new ClusterError.RoleChanged(current.version()).asException();
+        } else if (version > current.version()) {
+            throw ClusterError.BrokerNotReady.ROLE_CHANGING.asException();
+        }
+        return current;
     }
 
     /** Returns the denial for each of these topics that has one. Each distinct name is checked once. */
@@ -161,14 +200,19 @@ public final class AccessControl {
     /** Performs and audits an action that no ACL rule can allow. A denial names the operation ALL on the cluster. */
     public <T> CompletionStage<T> asSuperUser(
             RequestContext caller, String action, Map<String, ?> details, Supplier<? extends CompletionStage<T>> work) {
-        caller.session().checkValid();
-        if (!authorizer.isSuperUser(caller.principal())) {
-            throw deny(caller, Operation.ALL, Resource.CLUSTER).asException();
-        }
-        return audited(caller, Resource.CLUSTER, action, details, work);
-    }
+        requireSuperUser(caller);
+return audited(caller, Resource.CLUSTER, action, details, work);
+}
 
-    public boolean isSuperUser(RequestContext caller) {
+/** Like {@link #asSuperUser}, but audits only a denial. */
+public void requireSuperUser(RequestContext caller) {
+caller.session().checkValid();
+if (!isSuperUser(caller)) {
+throw deny(caller, Operation.ALL, Resource.CLUSTER).asException();
+}
+}
+
+public boolean isSuperUser(RequestContext caller) {
         return authorizer.isSuperUser(caller.principal());
     }
 

@@ -12,8 +12,9 @@ import java.util.OptionalLong;
  * @param timeoutMillis the caller's deadline in milliseconds from the start of the operation, or empty if it has none;
  *     {@link RequestTimeouts} applies the broker's default and limit
  * @param clientId the unescaped id from a Kafka request's header, or empty; the client chooses it freely
+ * @param roleVersion the version of the cluster's role that a standby's copier claims to hold, or 0
  */
-public record RequestContext(Session session, ConnectionId connection, OptionalLong timeoutMillis, String clientId) {
+public record RequestContext(Session session, ConnectionId connection, OptionalLong timeoutMillis, String clientId, long roleVersion) {
 
     /** Returns the context of an unauthenticated caller without a deadline. */
     public static RequestContext anonymous(ConnectionId connection) {
@@ -22,7 +23,7 @@ public record RequestContext(Session session, ConnectionId connection, OptionalL
 
     /** Returns the context of a caller without a deadline. */
     public static RequestContext of(Session session, ConnectionId connection) {
-        return new RequestContext(session, connection, OptionalLong.empty(), "");
+        return new RequestContext(session, connection, OptionalLong.empty(), "", 0);
     }
 
     public Principal principal() {
@@ -46,10 +47,14 @@ public record RequestContext(Session session, ConnectionId connection, OptionalL
     }
 
     public RequestContext withTimeoutMillis(long millis) {
-        return new RequestContext(session, connection, OptionalLong.of(millis), clientId);
+        return new RequestContext(session, connection, OptionalLong.of(millis), clientId, roleVersion);
     }
 
     public RequestContext withClientId(String id) {
-        return id.equals(clientId) ? this : new RequestContext(session, connection, timeoutMillis, id);
+        return id.equals(clientId) ? this : new RequestContext(session, connection, timeoutMillis, id, roleVersion);
     }
+
+    public RequestContext withRoleVersion(long version) {
+return new RequestContext(session, connection, timeoutMillis, clientId, version);
+}
 }

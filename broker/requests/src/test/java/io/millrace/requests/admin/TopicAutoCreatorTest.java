@@ -1,5 +1,6 @@
 package io.millrace.requests.admin;
 
+import io.millrace.protocol.standby.ClusterRole;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -40,7 +41,7 @@ class TopicAutoCreatorTest {
     };
 
     private final TopicAutoCreator creator = new TopicAutoCreator(
-            new AccessControl(authorizer, new AuditLog(1, line -> {}, () -> {})), () -> enabled, (topic, context) -> {
+            new AccessControl(authorizer, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL), () -> enabled, (topic, context) -> {
                 requests.add(new CompletableFuture<>());
                 return requests.get(requests.size() - 1);
             });

@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.protocol.standby.ClusterRole;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -90,7 +91,7 @@ class PartitionSubscriptionTest {
             PartitionSubscriptionTest::nowMillis));
     private final ResponseMemoryPool memory = new ResponseMemoryPool(() -> 64 << 20);
     private final FetchApi fetchApi = new FetchApi(
-            new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
+            new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL),
             new VirtualQuotas().quotas().fetch(),
             topics(),
             new PartitionGateway(

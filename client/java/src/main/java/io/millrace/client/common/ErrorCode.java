@@ -212,6 +212,10 @@ public enum ErrorCode {
     REMOTE_OBJECT_DAMAGED(Effect.REFUSED),
     /** The schema registry has refused the request. Metadata: {@code code}, as in Confluent's Schema Registry. */
     SCHEMA_ERROR(Effect.REFUSED),
+    /** The cluster is read-only. Metadata: {@code primary_cluster_id}, {@code primary_address}. */
+    NOT_PRIMARY(Effect.REFUSED),
+    /** Another copier or command has changed the role of a standby cluster. Metadata: {@code role_version}. */
+    ROLE_CHANGED(Effect.REFUSED),
 
     /**
      * The client could not connect, so the request was not sent. Metadata: {@code address}. If any broker can serve the

@@ -1,5 +1,6 @@
 package io.millrace.partition.metrics;
 
+import io.millrace.partition.producer.Seal;
 import io.millrace.raft.log.cache.ReplicaLog;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -22,6 +23,7 @@ public final class LoadMeter {
     private final PublishedOffsets offsets = new PublishedOffsets();
     private volatile @Nullable ReplicaLog log;
     private volatile long restoredEndOffset;
+private volatile Seal seal = Seal.NONE;
     private final AtomicLong uploadedEndOffset = new AtomicLong(-1);
     private final RemoteReadFailures remoteFailures = new RemoteReadFailures(System::nanoTime);
 
@@ -129,4 +131,9 @@ public final class LoadMeter {
     public long restoredEndOffset() {
         return restoredEndOffset;
     }
+
+    /** Returns the committed seal. */
+public Seal seal() { return seal; }
+
+public void setSeal(Seal committed) { seal = committed; }
 }

@@ -1,5 +1,7 @@
 package io.millrace.partition.producer;
 
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -55,7 +57,9 @@ public final class ProducerState {
 
         record ManifestUpdate(long index, ManifestPointer pointer) implements LogUpdate {}
 
-        record TimeUpdate(long index, LogTime time) implements LogUpdate {}
+        record SealUpdate(long index, Seal seal) implements LogUpdate {}
+
+record TimeUpdate(long index, LogTime time) implements LogUpdate {}
 
         record DigestUpdate(long index, long term, Digest digest) implements LogUpdate {
             /**
@@ -91,6 +95,9 @@ public final class ProducerState {
     /** The first byte of the manifest pointer. */
     private static final byte MANIFEST_MARKER = 19;
 
+/** The first byte of the seal. */
+private static final byte SEAL_MARKER = 20;
+
     private static final int LOG_START_BYTES = 1 + Long.BYTES;
 
     private final LogStartOffset logStart = new LogStartOffset();
@@ -106,6 +113,9 @@ public final class ProducerState {
     private boolean missingHashes;
 
     private long committed;
+
+private final NavigableMap<Long, Seal> uncommittedSeals = new TreeMap<>();
+private Seal seal = Seal.NONE;
 
     /** @param bounds the content deduplication limits, or empty if it is off */
     public ProducerState(Optional<DedupBounds> bounds) {
@@ -244,7 +254,9 @@ public final class ProducerState {
             transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
         } else if (update instanceof LogUpdate.LogStartUpdate start) {
             logStart.onAppended(start.index(), start.offset());
-        } else if (update instanceof LogUpdate.ManifestUpdate manifest) {
+        } else if (update instanceof LogUpdate.SealUpdate sealed) {
+uncommittedSeals.put(sealed.index(), sealed.seal());
+} else if (update instanceof LogUpdate.ManifestUpdate manifest) {
             logStart.onManifestAppended(manifest.index(), manifest.pointer());
         } else {
             throw new IllegalStateException("Unhandled update: " + update);
@@ -282,6 +294,7 @@ public final class ProducerState {
     /** Rolls back the entries from {@code fromIndex} on. */
     public void onTruncated(long fromIndex) {
         logStart.onTruncated(fromIndex);
+uncommittedSeals.tailMap(fromIndex, true).clear();
         producers.onTruncated(fromIndex);
         transactions.onTruncated(fromIndex);
         if (window != null) {
@@ -299,6 +312,9 @@ public final class ProducerState {
     public void onCommitted(long index) {
         committed = Math.max(committed, index);
         logStart.onCommitted(index);
+while (!uncommittedSeals.isEmpty() && uncommittedSeals.firstKey() <= index) {
+seal = uncommittedSeals.pollFirstEntry().getValue();
+}
         producers.onCommitted(index);
         transactions.onCommitted(index);
         transactions.removeAbortedBefore(logStartOffset());
@@ -333,7 +349,13 @@ public final class ProducerState {
         return transactions.describe(producers.committedCopy().entries());
     }
 
-    /** Returns the committed log start offset. */
+    /** Returns the committed seal. */
+public Seal seal() { return seal; }
+
+/** Returns whether a producer has an open transaction after everything appended and proposed so far. */
+public boolean hasOpenTransaction(long producerId) { return transactions.latestOf(producerId).isOpen(); }
+
+/** Returns the committed log start offset. */
     public long logStartOffset() {
         return logStart.committed();
     }
@@ -375,6 +397,7 @@ public final class ProducerState {
         ProducerState copy =
                 new ProducerState(producers.committedCopy(), window == null ? null : window.committedCopy());
         copy.committed = committed;
+copy.seal = seal;
         copy.transactions.copyCommitted(transactions);
         copy.advanceLogStartOffset(logStartOffset());
         copy.advanceManifest(manifest());
@@ -401,14 +424,15 @@ public final class ProducerState {
      * <p>A {@link TransactionIndex} that is not empty precedes either form, after the marker 18. A log start offset other
      * than 0 comes first: {@code marker, 1 byte: 17 │ offset, 8}.
      * A {@link ManifestPointer} is between the two: {@code marker, 1 byte: 19 │ size, 4 │ pointer}.
+     * A {@link Seal} follows that, after the marker 20.
      */
     public byte[] toBytes() {
         byte[] producerBytes = producerBytes();
         int logStartBytes = logStartOffset() == 0 ? 0 : LOG_START_BYTES;
         int transactionBytes = transactions.isEmpty() ? 0 : 1 + transactions.sizeInBytes();
         ManifestPointer manifest = manifest();
-        ByteWriter to =
-                new ByteWriter(logStartBytes + encodedBytes(manifest) + transactionBytes + producerBytes.length);
+        int sealBytes = seal.equals(Seal.NONE) ? 0 : 1 + seal.sizeInBytes();
+ByteWriter to = new ByteWriter(logStartBytes + encodedBytes(manifest) + sealBytes + transactionBytes + producerBytes.length);
         if (logStartBytes > 0) {
             to.put(LOG_START_MARKER, 1);
             to.put(logStartOffset(), Long.BYTES);
@@ -419,7 +443,11 @@ public final class ProducerState {
             to.put(pointer.length, 4);
             to.put(pointer);
         }
-        if (transactionBytes > 0) {
+        if (sealBytes > 0) {
+to.put(SEAL_MARKER, 1);
+to.put(seal.toBytes());
+}
+if (transactionBytes > 0) {
             to.put(TRANSACTIONS_MARKER, 1);
             transactions.writeTo(to);
         }
@@ -468,7 +496,12 @@ public final class ProducerState {
         long logStartOffset = logStartOffsetIn(bytes, 0, bytes.length);
         ManifestPointer manifest = manifestIn(bytes);
         int position = (logStartOffset == 0 ? 0 : LOG_START_BYTES) + encodedBytes(manifest);
-        TransactionIndex stored = new TransactionIndex();
+        Seal storedSeal = Seal.NONE;
+if (position < bytes.length && bytes[position] == SEAL_MARKER) {
+storedSeal = Seal.fromBytes(bytes, position + 1);
+position += 1 + storedSeal.sizeInBytes();
+}
+TransactionIndex stored = new TransactionIndex();
         if (position < bytes.length && bytes[position] == TRANSACTIONS_MARKER) {
             ByteReader from = new ByteReader("transaction index", bytes);
             from.bytes(position + 1);
@@ -480,6 +513,7 @@ public final class ProducerState {
         state.transactions.copyCommitted(stored);
         state.advanceLogStartOffset(logStartOffset);
         state.advanceManifest(manifest);
+state.seal = storedSeal;
         return state;
     }
 

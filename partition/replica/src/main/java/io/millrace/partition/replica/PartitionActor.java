@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -114,11 +115,12 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
      *
      * @param spec supplies the current specification; called at each start and on {@link PartitionControl.Reconfigure}
      * @param settings supplies the current settings; called at each start, and at each use of a dynamic setting
+     * @param clusterRole supplies the role in this broker's metadata; called for each write
      * @param observer the actor on this broker that is notified of leader changes
      */
     public static Behavior<ReplicaMessage> create(
             Supplier<ReplicaSpec> spec,
-            Supplier<PartitionSettings> settings,
+            Supplier<PartitionSettings> settings, Supplier<ClusterRole> clusterRole,
             ReplicaContext context,
             ActorRef<LeaderObserved> observer) {
         ReplicaId id = spec.get().id();
@@ -126,14 +128,14 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 context.monotonicMillis(),
                 () -> context.disk().delete(id),
                 supervision -> Behaviors.setup(actor -> Behaviors.withTimers(
-                        timers -> new PartitionActor(actor, timers, spec, settings, supervision, context, observer))));
+                        timers -> new PartitionActor(actor, timers, spec, settings, clusterRole, supervision, context, observer))));
     }
 
     private PartitionActor(
             ActorContext<ReplicaMessage> actor,
             TimerScheduler<ReplicaMessage> timers,
             Supplier<ReplicaSpec> latestSpec,
-            Supplier<PartitionSettings> latestSettings,
+            Supplier<PartitionSettings> latestSettings, Supplier<ClusterRole> clusterRole,
             ReplicaSupervisor.InstanceContext supervision,
             ReplicaContext context,
             ActorRef<LeaderObserved> observer) {
@@ -166,7 +168,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
         this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
         this.writes =
-                new WriteHandler(state, settings, timers, raft, admission, disk, context.metrics(), leadership.load());
+                new WriteHandler(state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
         this.reads = new ReadHandler(
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
@@ -243,7 +245,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(Produce.class, handle(writes::write))
                 .onMessage(PartitionCommand.ProduceInTerm.class, handle(writes::write))
                 .onMessage(PartitionCommand.DescribeProducers.class, handle(writes::describeProducers))
-                .onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
+                .onMessage(PartitionCommand.SealPartition.class, handle(writes::seal))
+.onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
                 .onMessage(PartitionCommand.DeleteRecordsBefore.class, handle(retention::truncateBefore))
                 .onMessage(PartitionCommand.DeleteRecords.class, handle(retention::deleteRecords))
                 .onMessage(Fetch.class, handle(reads::read))

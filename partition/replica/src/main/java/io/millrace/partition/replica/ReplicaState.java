@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.producer.Seal;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
@@ -148,7 +149,10 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         publishOffsets();
     }
 
-    LoadMeter load() {
+    @Override
+public Seal seal() { return load.seal(); }
+
+LoadMeter load() {
         return load;
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.producer.Seal;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
@@ -193,10 +194,10 @@ final class ReplicaTiering {
         long commitIndex = state.commitIndex();
         AbortedTransactions aborted =
                 state.transactions().orElseThrow().aborted(logState().pendingOffset(), next.uploadEndOffset());
-        LocalBatches local = offset -> new RemoteLog.Batches(
+        Seal seal = state.seal();
+LocalBatches local = offset -> new RemoteLog.Batches(
                 read(log, offset, next.uploadEndOffset(), commitIndex)
-                        .toCompletableFuture()
-                        .join(),
+                        .thenApply(slice -> CommittedBatches.withoutDiscarded(slice, seal)).toCompletableFuture().join(),
                 batch -> CommittedBatches.isAborted(batch, aborted));
         var started = state.remoteLog().orElseThrow().prepare(next, local);
         round = started;

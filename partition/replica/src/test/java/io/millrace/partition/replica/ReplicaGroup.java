@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.protocol.standby.ClusterRole;
 import static io.millrace.raft.RaftFixtures.TIMEOUT;
 import static io.millrace.raft.RaftFixtures.batch;
 import static io.millrace.raft.RaftFixtures.batchOf;
@@ -60,6 +61,9 @@ import java.util.function.IntFunction;
 public final class ReplicaGroup implements AutoCloseable {
     /** Timeouts long enough to keep the leader stable on a busy machine. */
     public static final RaftSettings STABLE_RAFT = new RaftSettings(50, 1_500, 3_000, 5, 1 << 20, 8 << 20, 64);
+
+    /** The role in the metadata of each broker. */
+    public final Map<Integer, ClusterRole> clusterRoles = new ConcurrentHashMap<>();
 
     private final ActorTestKit kit;
     private final IntFunction<Disk> disks;
@@ -246,8 +250,7 @@ public final class ReplicaGroup implements AutoCloseable {
                                 compaction,
                                 segments,
                                 tiering.apply(id(broker))),
-                        () -> settings,
-                        context,
+                        () -> settings, () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL), context,
                         observer.getRef())));
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.node.cluster.controller;
 
+import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -278,6 +279,12 @@ public final class ControllerClient {
                         (millis, replyTo) -> new ControllerCommand.SetVoter(brokerId, voter, millis, replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
+    }
+
+    /** Changes the cluster's role. Completes with false if another change has come first. */
+    public CompletionStage<Boolean> changeRole(ClusterRole role, Duration timeout) {
+        return ask(NO_TOPIC, timeout, (millis, replyTo) -> new ControllerCommand.ChangeRole(role, millis, replyTo))
+                .thenApply(reply -> expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
     }
 
     /** Raises the feature level. Completes with whether it changed, or fails with an {@link ApiException}. */

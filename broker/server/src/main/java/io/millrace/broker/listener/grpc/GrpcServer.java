@@ -1,5 +1,10 @@
 package io.millrace.broker.listener.grpc;
 
+import io.millrace.requests.request.AccessControl;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.protocol.v1.StandbyServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.StandbyService;
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
@@ -71,6 +76,7 @@ public final class GrpcServer implements ClientProtocol {
 
     private final CallMemoryRegistry accounts;
     private final ClusterIdFilter clusterIdFilter;
+private final AccessControl access;
     private final MessageGrpcService messages;
     private final ReceiveApi receive;
     private final ConsumeApi consume;
@@ -90,7 +96,8 @@ public final class GrpcServer implements ClientProtocol {
         this.messages = new MessageGrpcService(
                 apis, accounts, live.get().clientListener().inFlightRequestsMax());
         this.receive = apis.queues().streams();
-        this.consume = apis.consume();
+        this.access = apis.access();
+this.consume = apis.consume();
         this.health = new HealthGrpcService(
                 ready,
                 Set.of(
@@ -100,7 +107,7 @@ public final class GrpcServer implements ClientProtocol {
                         SchedulerService.name,
                         RouteService.name,
                         SchemaService.name,
-                        BackupService.name,
+                        BackupService.name, StandbyService.name,
                         QueueService.name,
                         TraceService.name,
                         GroupService.name,
@@ -151,7 +158,8 @@ public final class GrpcServer implements ClientProtocol {
         methods.addAll(methodsOf(
                 SchemaService.description,
                 SchemaServicePowerApiHandlerFactory.create(new SchemaGrpcService(apis.schemas()), errors, system)));
-        methods.addAll(health.methods(errors, system));
+        methods.addAll(methodsOf(StandbyService.description, StandbyServicePowerApiHandlerFactory.create(new StandbyGrpcService(apis.standby()), errors, system)));
+methods.addAll(health.methods(errors, system));
         methods.addAll(ReflectionGrpcService.methods(
                 List.of(
                         descriptorOf(MessageService.description),
@@ -160,7 +168,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(SchedulerService.description),
                         descriptorOf(RouteService.description),
                         descriptorOf(SchemaService.description),
-                        descriptorOf(BackupService.description),
+                        descriptorOf(BackupService.description), descriptorOf(StandbyService.description),
                         descriptorOf(QueueService.description),
                         descriptorOf(TraceService.description),
                         descriptorOf(GroupService.description),
@@ -172,7 +180,15 @@ public final class GrpcServer implements ClientProtocol {
         this.transport = new GrpcTransport(methods, transportOptions(system, live, apis));
     }
 
-    private static GrpcTransport.Options transportOptions(ActorSystem<?> system, LiveSettings live, Apis apis) {
+    /** Refuses every call of a copier that has been replaced, also those that any client may make in a standby. */
+private RequestContext withRoleVersion(HttpRequest request, RequestContext caller) {
+String text = request.getHeader(ClusterRole.VERSION_HEADER).map(header -> header.value()).orElse("");
+if (text.isEmpty()) { return caller; }
+long version = text.matches("[0-9]{1,18}") ? Long.parseLong(text) : -1;
+return caller.withRoleVersion(access.requireRoleVersion(caller, version).version());
+}
+
+private static GrpcTransport.Options transportOptions(ActorSystem<?> system, LiveSettings live, Apis apis) {
         return new GrpcTransport.Options(
                 live.get().requestBytesMax(),
                 (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CALL),
@@ -194,7 +210,7 @@ public final class GrpcServer implements ClientProtocol {
     private GrpcMethod methodOf(MethodDescriptor method, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
         boolean carriesRecords = RECORD_METHODS.contains(method.getName());
         return GrpcMethod.of(method, carriesRecords, (request, caller, memory, callEnded) -> {
-            HttpRequest identified = CallContexts.attach(request, caller, callEnded);
+            HttpRequest identified = CallContexts.attach(request, withRoleVersion(request, caller), callEnded);
             return handler.apply(carriesRecords ? accounts.open(identified, caller, memory, callEnded) : identified);
         });
     }

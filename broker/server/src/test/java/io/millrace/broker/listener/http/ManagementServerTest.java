@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.http;
 
+import io.millrace.protocol.standby.ClusterRole;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -78,7 +79,7 @@ class ManagementServerTest {
                 new HostFilter(SETTINGS),
                 Authenticator.DISABLED,
                 new BrowserSessions("test", () -> 0),
-                new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
+                new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL),
                 new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19));
     }
 

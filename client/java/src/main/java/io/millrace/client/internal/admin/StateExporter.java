@@ -321,7 +321,7 @@ final class StateExporter {
         });
     }
 
-    private static <T> void inPages(List<T> all, int pageSize, Consumer<List<T>> action) {
+    static <T> void inPages(List<T> all, int pageSize, Consumer<List<T>> action) {
         for (int from = 0; from < all.size(); from += pageSize) {
             action.accept(all.subList(from, Math.min(all.size(), from + pageSize)));
         }

@@ -1,5 +1,6 @@
 package io.millrace.client.internal.network;
 
+import io.millrace.protocol.standby.ClusterRole;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -25,11 +26,19 @@ public final class ClusterIdPin implements ClientInterceptor {
     private static final Metadata.Key<String> HEADER =
             Metadata.Key.of(ClusterIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER);
 
-    /** Empty until a broker has responded. */
+    private static final Metadata.Key<String> ROLE_VERSION = Metadata.Key.of(ClusterRole.VERSION_HEADER, Metadata.ASCII_STRING_MARSHALLER);
+
+/** Empty until a broker has responded. */
     private final AtomicReference<String> pinned;
 
-    /** Creates a pin for the given cluster id or, if that is empty, for the first cluster that responds. */
-    public ClusterIdPin(String expected) {
+    private final long roleVersion;
+
+/** Creates a pin for the given cluster id or, if that is empty, for the first cluster that responds. */
+    public ClusterIdPin(String expected) { this(expected, 0); }
+
+/** Creates a pin whose gRPC calls also name a version of the cluster's role, unless that is 0. */
+public ClusterIdPin(String expected, long roleVersion) {
+this.roleVersion = roleVersion;
         this.pinned = new AtomicReference<>(expected);
     }
 
@@ -66,7 +75,10 @@ public final class ClusterIdPin implements ClientInterceptor {
         return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
             @Override
             public void start(Listener<RespT> listener, Metadata headers) {
-                String id = clusterId();
+                if (roleVersion != 0) {
+headers.put(ROLE_VERSION, Long.toString(roleVersion));
+}
+String id = clusterId();
                 if (id.isEmpty()) {
                     super.start(new PinningListener<>(listener, delegate()), headers);
                 } else {

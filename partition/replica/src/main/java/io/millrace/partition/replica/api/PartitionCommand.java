@@ -1,5 +1,7 @@
 package io.millrace.partition.replica.api;
 
+import io.millrace.common.serialization.JacksonSerializable;
+import io.millrace.common.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.produce.ContentHashes;
@@ -27,7 +29,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param recordCount the total over all batches
      * @param hashes the {@link ContentHashes} of the records; empty if content deduplication is off
      * @param transactionNumber the coordinator's number for the transaction of transactional batches, otherwise 0. A
-     *     marker is sent as a single control batch, which contains its number.
+     *     marker is sent as a single control batch, which contains its number. An import has no transaction, and
+     *     uses this field for {@link #writerVersion}.
      * @param timed whether the reply should have {@link WriteTimings}
      * @param imported whether this is one batch that keeps its offsets. If the log does not end at its base offset, or
      *     the leader deduplicates, it is not written, and the reply has the base offset -1.
@@ -72,7 +75,10 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             this(requestId, batches, recordCount, Payload.EMPTY, replyTo);
         }
 
-        public int sizeBytes() {
+        /** Returns the version of the cluster's role that a standby's copier holds, or 0 for any other writer. */
+public long writerVersion() { return imported ? transactionNumber : 0; }
+
+public int sizeBytes() {
             return batches.sizeBytes() + hashes.sizeBytes();
         }
     }
@@ -194,6 +200,15 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * {@link PartitionReply.NotLeader}, {@link PartitionReply.ReplicaFailed}.
      */
     record DescribeProducers(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
+
+    /**
+     * Commits a seal, as {@code standby.proto} describes. Replies: {@link PartitionReply.Offsets},
+     * {@link PartitionReply.Fenced}, {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded},
+     * {@link PartitionReply.OutcomeUnknown}.
+     */
+    @SerialName("partition.seal")
+    record SealPartition(long requestId, long roleVersion, long discardFrom, long skipTo, ActorRef<PartitionReply> replyTo)
+        implements PartitionCommand, JacksonSerializable {}
 
     /** Commands that only a coordinator on the replica's own broker may send. */
     sealed interface Local extends PartitionCommand permits ProduceInTerm, DeleteRecordsBefore {}

@@ -143,6 +143,10 @@ public sealed interface PartitionReply {
     /** The request was not executed, because fewer than {@code required} voters are in sync. Retry later. */
     record NotEnoughReplicas(long requestId, int inSync, int required) implements PartitionReply {}
 
+    /** The request was not executed, because the cluster's role or the partition's seal forbids it. */
+    @SerialName("partition.fenced")
+    record Fenced(long requestId) implements PartitionReply, JacksonSerializable {}
+
     /** Leadership was lost after the records were proposed. They may or may not be committed. */
     record OutcomeUnknown(long requestId) implements PartitionReply {}
 

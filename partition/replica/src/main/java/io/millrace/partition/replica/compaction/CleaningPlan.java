@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.compaction;
 
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.FutureTimestamps;
@@ -19,9 +20,10 @@ import java.util.OptionalLong;
  * @param tombstonesUntilMillis tombstones whose {@link CompactedLog.Frame#tombstoneMillis()} is at most this expire
  * @param inputBytes the size of the data to clean, which is also about the largest size of the result
  * @param aborted the aborted transactions among the entries that the round may read
+ * @param seal names the discarded records, which must not replace the earlier ones of their keys
  */
 public record CleaningPlan(
-        long logStartOffset, long lastIndex, long tombstonesUntilMillis, long inputBytes, AbortedTransactions aborted) {
+        long logStartOffset, long lastIndex, long tombstonesUntilMillis, long inputBytes, AbortedTransactions aborted, Seal seal) {
     /**
      * A round takes no more segments once it has this many bytes and as many as the compacted log. A large backlog then
      * needs neither much free space nor a long round that delays other partitions.
@@ -85,11 +87,15 @@ public record CleaningPlan(
         due |= dirtyBytes > 0 && dirtyBytes >= policy.minDirtyRatio() * (dirtyBytes + cleanBytes);
         return due
                 ? Optional.of(new CleaningPlan(
-                        logStartOffset, lastIndex, tombstonesUntilMillis, cleanBytes + takenBytes, aborted))
+                        logStartOffset, lastIndex, tombstonesUntilMillis, cleanBytes + takenBytes, aborted, Seal.NONE))
                 : Optional.empty();
     }
 
-    /** A record waits in the active and then in a sealed segment, each for half of the maximum lag. */
+    public CleaningPlan with(Seal committed) {
+return new CleaningPlan(logStartOffset, lastIndex, tombstonesUntilMillis, inputBytes, aborted, committed);
+}
+
+/** A record waits in the active and then in a sealed segment, each for half of the maximum lag. */
     public static long halfOfMaxLag(CompactionPolicy policy) {
         return policy.maxLagMillis() / 2;
     }

@@ -210,6 +210,6 @@ public final class LogCleaner {
 
     private boolean visit(Frame frame, FrameVisitor visitor) throws IOException {
         control.onProgress(frame.batch().sizeInBytes());
-        return visitor.visit(frame);
+        return visitor.visit(new Frame(plan.seal().filter(frame.batch()), frame.tombstoneMillis()));
     }
 }

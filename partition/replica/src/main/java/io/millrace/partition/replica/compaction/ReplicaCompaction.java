@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.compaction;
 
+import io.millrace.partition.producer.Seal;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
@@ -47,7 +48,9 @@ public final class ReplicaCompaction {
 
         FutureTimestamps futureTimestamps();
 
-        long commitIndex();
+        Seal seal();
+
+long commitIndex();
 
         long lastStableOffset();
 
@@ -125,7 +128,7 @@ public final class ReplicaCompaction {
                             transactions.aborted(startOffset, stableOffset),
                             replica.futureTimestamps(),
                             check.nowMillis()))
-                    .ifPresentOrElse(plan -> await(check.scheduler().clean(log, plan)), () -> publishError(null));
+                    .ifPresentOrElse(plan -> await(check.scheduler().clean(log, plan.with(replica.seal()))), () -> publishError(null));
         }
     }
 

@@ -66,7 +66,8 @@ public final class WriteAdmission {
         Optional<ProducerBatch> batch = ProducerBatches.of(request.batches());
         RecordBatch first = ProducerBatches.first(request.batches());
         if (request.imported()) {
-            return first.baseOffset() == nextOffset && !byContent
+            // An import must not share its entry with records that have a digest. A standby has no such records.
+return first.baseOffset() == nextOffset && (!byContent || request.writerVersion() != 0)
                     ? new WriteVerdict.Append(nextOffset, List.of())
                     : new WriteVerdict.ImportRefused();
         }
@@ -92,7 +93,12 @@ public final class WriteAdmission {
         return verdict;
     }
 
-    private static List<ContentHash> hashesOf(Produce request) {
+    boolean isMarkerWithoutRecords(Produce request) {
+RecordBatch first = ProducerBatches.first(request.batches());
+return first.isControl() && !producerState.get().hasOpenTransaction(first.producerId());
+}
+
+private static List<ContentHash> hashesOf(Produce request) {
         return ContentHashes.read(
                 ContentHashes.matchesRecordCount(request.hashes(), request.recordCount())
                         ? request.hashes()

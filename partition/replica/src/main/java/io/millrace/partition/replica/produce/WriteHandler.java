@@ -1,5 +1,11 @@
 package io.millrace.partition.replica.produce;
 
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.List;
+import io.millrace.partition.metrics.PublishedOffsets;
+import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.partition.producer.Seal;
+import java.util.function.Supplier;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.metrics.LoadMeter;
@@ -70,6 +76,8 @@ public final class WriteHandler {
 
         /** Returns the number of in-sync voters required to accept writes. */
         int minInSync();
+
+long logStartOffset();
     }
 
     /** A timer message for which the replica's actor must call {@link #onOutOfOrderTimeout}. */
@@ -94,7 +102,8 @@ public final class WriteHandler {
     private final AdmissionSequencer sequencer = new AdmissionSequencer();
     private final ResumeGuard resumeGuard = new ResumeGuard();
 
-    private long nextOffset;
+    private final WriteFence fence;
+private long nextOffset;
     /** The number of in-sync voters, including this one. Valid only on the leader. */
     private int inSync;
     /** The last value reported to the metrics. */
@@ -110,7 +119,8 @@ public final class WriteHandler {
             WriteAdmission admission,
             Disk disk,
             ReplicaMetrics metrics,
-            LoadMeter load) {
+            LoadMeter load, Supplier<ClusterRole> clusterRole) {
+this.fence = new WriteFence(clusterRole, load::seal);
         this.replica = replica;
         this.settings = settings;
         this.timers = timers;
@@ -142,7 +152,9 @@ public final class WriteHandler {
             produce.replyTo().tell(new PartitionReply.ReplicaFailed(produce.requestId(), problem));
         } else if (!replica.isServing()) {
             respondNotLeader(produce);
-        } else if (!ReserveWrites.fit(replica.id().topic(), produce.batches(), disk.space())) {
+        } else if (!fence.admits(produce.writerVersion()) && !isMarker(produce)) {
+respondFenced(produce);
+} else if (!ReserveWrites.fit(replica.id().topic(), produce.batches(), disk.space())) {
             produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
             raft.tell(RaftCommand.YieldLeadership.INSTANCE);
         } else if (inSync < replica.minInSync() && !isMarker(produce)) {
@@ -163,7 +175,38 @@ public final class WriteHandler {
         return ProducerBatches.first(produce.batches()).isControl();
     }
 
-    public void describeProducers(PartitionCommand.DescribeProducers request) {
+    /** Proposes a gap and then a seal. Every replica fsyncs the seal, and with it all earlier records. */
+public void seal(PartitionCommand.SealPartition request) {
+if (!replica.isServing()) {
+request.replyTo().tell(new PartitionReply.NotLeader(request.requestId(), replica.leader()));
+return;
+}
+Optional<Seal> seal = request.skipTo() - nextOffset > ClusterRole.OFFSET_GAP_MAX ? Optional.empty() : fence.propose(request, replica.logStartOffset());
+if (seal.isEmpty()) {
+request.replyTo().tell(new PartitionReply.Fenced(request.requestId()));
+return;
+}
+proposals.drainWaiting(WriteHandler::respondFenced); // They would follow the seal.
+reportQueuedBytes();
+long term = replica.term();
+while (nextOffset < request.skipTo()) {
+int offsets = (int) Math.min(request.skipTo() - nextOffset, Integer.MAX_VALUE);
+byte[] gap = RecordBatchFilter.gap(nextOffset, offsets, term).bytes().toByteArray();
+raft.tell(new RaftCommand.Propose(term, NO_PROPOSAL, Payload.wrap(gap)));
+nextOffset += offsets;
+}
+raft.tell(new RaftCommand.Propose(term, NO_PROPOSAL, EntryType.SEAL, Payload.wrap(seal.get().toBytes())));
+}
+
+/** Completes the requests for seals. The replica must have published its offsets and its committed seal. */
+public void completeSeals() {
+PublishedOffsets.Offsets offsets = load.offsets().current();
+if (offsets != null) {
+fence.onCommitted(offsets);
+}
+}
+
+public void describeProducers(PartitionCommand.DescribeProducers request) {
         String problem = replica.problem();
         long id = request.requestId();
         if (problem != null) {
@@ -252,7 +295,11 @@ public final class WriteHandler {
     private final class AdmissionSequencer implements ProposalBatcher.Sequencer {
         @Override
         public WriteVerdict decide(Produce request, long nextOffset) {
-            boolean mayResume = request.sequencePolicy() == SequencePolicy.KAFKA_RESUME;
+            if (!fence.admits(0) && admission.isMarkerWithoutRecords(request)) {
+// It would take an offset that the new primary gives to a record.
+return new WriteVerdict.AlreadyWritten(WriteVerdict.NO_OFFSET, true, List.of());
+}
+boolean mayResume = request.sequencePolicy() == SequencePolicy.KAFKA_RESUME;
             WriteVerdict verdict =
                     admission.decide(request, nextOffset, mayResume ? SequencePolicy.KAFKA : request.sequencePolicy());
             boolean resumes = mayResume
@@ -285,6 +332,7 @@ public final class WriteHandler {
     /** Fails all requests after a change of role or term. The outcome of appended proposals is unknown. */
     public void onRoleChanged() {
         admission.onLeadershipLost();
+fence.abandon();
         proposals.abandonAppended(WriteHandler::respondOutcomeUnknown);
         proposals.drainWaiting(this::respondNotLeader);
     }
@@ -308,6 +356,7 @@ public final class WriteHandler {
 
     /** Fails all requests because the replica has stopped. */
     public void onStopped(String reason) {
+fence.abandon();
         proposals.abandonAll(WriteHandler::respondOutcomeUnknown, produce -> produce.replyTo()
                 .tell(new PartitionReply.ReplicaFailed(produce.requestId(), reason)));
         reportQueuedBytes();
@@ -370,4 +419,8 @@ public final class WriteHandler {
     private void respondNotLeader(Produce produce) {
         produce.replyTo().tell(new PartitionReply.NotLeader(produce.requestId(), replica.leader()));
     }
+
+    private static void respondFenced(Produce produce) {
+produce.replyTo().tell(new PartitionReply.Fenced(produce.requestId()));
+}
 }

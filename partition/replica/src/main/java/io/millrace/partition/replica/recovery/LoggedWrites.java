@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.recovery;
 
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ManifestPointer;
@@ -33,7 +34,9 @@ final class LoggedWrites {
             } else if (entry.type() == EntryType.MANIFEST) {
                 found.add(new LogUpdate.ManifestUpdate(
                         entry.index(), ManifestPointer.fromBytes(entry.payload().toByteArray())));
-            } else if (entry.type() == EntryType.TIME) {
+            } else if (entry.type() == EntryType.SEAL) {
+found.add(new LogUpdate.SealUpdate(entry.index(), Seal.fromBytes(entry.payload().toByteArray(), 0)));
+} else if (entry.type() == EntryType.TIME) {
                 found.add(new LogUpdate.TimeUpdate(
                         entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
             } else if (entry.type() == EntryType.TRUNCATE_PREFIX) {

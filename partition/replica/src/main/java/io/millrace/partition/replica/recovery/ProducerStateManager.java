@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.recovery;
 
+import io.millrace.partition.producer.Seal;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -131,7 +132,10 @@ public final class ProducerStateManager {
         return state().logStartOffset();
     }
 
-    /** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
+    /** Returns the seal as of the committed entries that have been replayed. */
+public Seal seal() { return state().seal(); }
+
+/** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
     public @Nullable ManifestPointer manifest() {
         return state().manifest();
     }

@@ -1,0 +1,62 @@
+package io.millrace.partition.replica.produce;
+
+import java.util.ArrayDeque;
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.Optional;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.metrics.PublishedOffsets;
+import io.millrace.partition.producer.Seal;
+import java.util.function.Supplier;
+import io.millrace.partition.replica.api.PartitionCommand.SealPartition;
+/**
+ * A leader's check of writes against the cluster's role, and its seals in flight (decision 078).
+ *
+ * <p>The role alone is not enough, because the next leader may have older metadata. That leader has the committed seal,
+ * and refuses records until its metadata has caught up with it. Confined to the replica's actor.
+ */
+final class WriteFence {
+    private static final int PENDING_MAX = 16;
+
+    private record Pending(Seal seal, SealPartition request) {}
+
+    private final Supplier<ClusterRole> role;
+    private final Supplier<Seal> committed;
+    private final ArrayDeque<Pending> pending = new ArrayDeque<>(1);
+
+    WriteFence(Supplier<ClusterRole> role, Supplier<Seal> committed) {
+        this.role = role;
+        this.committed = committed;
+    }
+
+    boolean admits(long writerVersion) {
+        return latest().admits(role.get(), writerVersion);
+    }
+
+    /** Returns the seal to propose, or empty if the request is outdated or too many are in flight. */
+    Optional<Seal> propose(SealPartition request, long logStartOffset) {
+        if (request.roleVersion() < Math.max(latest().roleVersion(), role.get().version()) || pending.size() >= PENDING_MAX) {
+            return Optional.empty();
+        }
+        var discarded = new Seal.Range(request.discardFrom(), request.skipTo());
+        pending.add(new Pending(latest().next(request.roleVersion(), discarded, logStartOffset), request));
+        return Optional.of(latest());
+    }
+
+    private Seal latest() {
+        return pending.isEmpty() ? committed.get() : pending.getLast().seal();
+    }
+
+    /** Responds to the requests whose seals are committed. */
+    void onCommitted(PublishedOffsets.Offsets at) {
+        while (!pending.isEmpty() && pending.getFirst().seal().sequence() <= committed.get().sequence()) {
+            SealPartition request = pending.removeFirst().request();
+            request.replyTo().tell(new PartitionReply.Offsets(
+                    request.requestId(), at.logStartOffset(), at.highWatermark(), at.lastStableOffset(), Optional.empty()));
+        }
+    }
+
+    void abandon() {
+        pending.forEach(it -> it.request().replyTo().tell(new PartitionReply.OutcomeUnknown(it.request().requestId())));
+        pending.clear();
+    }
+}

@@ -1,0 +1,49 @@
+package io.millrace.protocol.standby;
+
+import java.util.List;
+import io.millrace.protocol.TopicPartition;
+/**
+ * The progress of a standby's copier. All ages are measured with monotonic clocks.
+ *
+ * @param roleVersion the version of the role that the copier holds
+ * @param lagRecords the offsets that were not copied at the last contact
+ * @param lagMillis every older record has been copied; until {@code caughtUp}, the time since the copier started
+ * @param caughtUp whether the copier has reached the end of all partitions since it started
+ * @param contactAgeMillis the time since the primary last responded
+ * @param stateAgeMillis the age of the copied positions and other state, or the time since the copier started
+ * @param partitions those that lag or have transactions, with the largest lag first; cut to {@value #PARTITIONS_MAX}
+ * @param problems the reasons why something is not copied; cut to 20 of 500 characters
+ */
+public record CopierReport(long roleVersion, long lagRecords, long lagMillis, boolean caughtUp, long contactAgeMillis,
+        long stateAgeMillis, List<PartitionLag> partitions, List<String> problems) {
+    public static final int PARTITIONS_MAX = 1_000;
+    private static final int PROBLEMS_MAX = 20;
+    private static final int PROBLEM_LENGTH_MAX = 500;
+
+    /**
+     * The progress of one partition.
+     *
+     * @param sourceEnd the end in the primary at the last contact
+     * @param completeEnd transactions with a record below this offset are copied in all their partitions; -1 if the
+     *     copier has seen no transaction here
+     */
+    public record PartitionLag(TopicPartition partition, long copiedEnd, long sourceEnd, long completeEnd) {
+        public long lag() {
+            return Math.max(0, sourceEnd - copiedEnd);
+        }
+    }
+
+    public CopierReport {
+        partitions = partitions.stream().limit(PARTITIONS_MAX).toList();
+        problems = problems.stream()
+                .limit(PROBLEMS_MAX)
+                .map(text -> text.substring(0, Math.min(text.length(), PROBLEM_LENGTH_MAX)).replaceAll("\\p{Cc}", "?"))
+                .toList();
+    }
+
+    /** Returns this report as it reads after some time. */
+    public CopierReport olderBy(long millis) {
+        return new CopierReport(roleVersion, lagRecords, lagMillis + millis, caughtUp, contactAgeMillis + millis,
+                stateAgeMillis + millis, partitions, problems);
+    }
+}
