@@ -14,6 +14,7 @@ import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.backup.BackupCommands;
 import io.millrace.cli.demo.DemoCommand;
 import io.millrace.cli.mirror.MirrorCommand;
+import io.millrace.cli.mirror.StandbyCommands;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.DeadLetterCommands;
@@ -140,6 +141,7 @@ public final class MillraceCli implements Runnable {
         all.put("bench", () -> new BenchCommand(console));
         all.put("demo", () -> new DemoCommand(console));
         all.put("mirror", () -> new MirrorCommand(console));
+        all.put("standby", () -> StandbyCommands.commandLine(console));
         all.put("security", () -> SecurityCommands.commandLine(console));
         all.put("user", () -> UserCommands.commandLine(console));
         all.put("acl", () -> AclCommands.commandLine(console));

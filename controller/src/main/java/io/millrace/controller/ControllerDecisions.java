@@ -121,9 +121,9 @@ final class ControllerDecisions {
             return set.voter() ? planner.add(set.brokerId()) : planner.remove(set.brokerId());
         }
         if (request instanceof ControllerCommand.ChangeRole change) {
-return new Submit(new MetadataCommand.ChangeRole(metadata.controllerEpoch(), change.role()));
-}
-if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
+            return new Submit(new MetadataCommand.ChangeRole(metadata.controllerEpoch(), change.role()));
+        }
+        if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
             return new Submit(new MetadataCommand.UpgradeFeatures(metadata.controllerEpoch(), upgrade.level()));
         }
         if (request instanceof ControllerCommand.ChangeSecurity security) {

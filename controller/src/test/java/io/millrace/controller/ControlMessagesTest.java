@@ -37,6 +37,7 @@ import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.standby.ClusterRole;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -126,6 +127,7 @@ class ControlMessagesTest {
                 new ControllerCommand.SetBrokerState(2, BrokerState.DRAINING, false, 5_000, REPLY_TO),
                 new ControllerCommand.UnregisterBroker(2, 5_000, REPLY_TO),
                 new ControllerCommand.UpgradeFeatures(2, 5_000, REPLY_TO),
+                new ControllerCommand.ChangeRole(ClusterRole.INITIAL, 5_000, REPLY_TO),
                 new ControllerCommand.SetVoter(2, true, 5_000, REPLY_TO),
                 TestCommands.alterBrokerSettings(OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, REPLY_TO),
                 TestCommands.alterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, REPLY_TO),

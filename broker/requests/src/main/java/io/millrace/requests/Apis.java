@@ -1,8 +1,5 @@
 package io.millrace.requests;
 
-import io.millrace.requests.health.CopierReports;
-import io.millrace.node.cluster.controller.MetadataReader;
-import io.millrace.requests.standby.StandbyApi;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.route.RouteCoordinatorClient;
@@ -17,6 +14,7 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.LeaderTransferClient;
+import io.millrace.node.cluster.controller.MetadataReader;
 import io.millrace.node.cluster.controller.ProducerIdManager;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
@@ -43,6 +41,7 @@ import io.millrace.requests.group.ConsumerGroupApi;
 import io.millrace.requests.group.GroupApi;
 import io.millrace.requests.group.GroupOffsetsApi;
 import io.millrace.requests.group.TransactionalCommits;
+import io.millrace.requests.health.CopierReports;
 import io.millrace.requests.health.HealthService;
 import io.millrace.requests.inspection.InspectionApi;
 import io.millrace.requests.memory.RequestMemoryPool;
@@ -67,6 +66,7 @@ import io.millrace.requests.schema.SchemaApi;
 import io.millrace.requests.security.SecurityApi;
 import io.millrace.requests.share.QueueApis;
 import io.millrace.requests.share.ShareBackend;
+import io.millrace.requests.standby.StandbyApi;
 import io.millrace.requests.trace.TraceApi;
 import io.millrace.requests.transaction.TransactionApi;
 import java.util.Optional;
@@ -104,7 +104,8 @@ public record Apis(
         ClusterApi cluster,
         InspectionApi inspection,
         RouteApi routes,
-        SchemaApi schemas, StandbyApi standby,
+        SchemaApi schemas,
+        StandbyApi standby,
         SecurityApi security,
         Authenticator authenticator,
         AccessControl access,
@@ -133,7 +134,9 @@ public record Apis(
             PerOwner<PartitionReader> reader,
             LeaderView leaders,
             LedPartitions ledPartitions,
-            ControllerClient controllerClient, MetadataReader metadataReader, CopierReports copierReports,
+            ControllerClient controllerClient,
+            MetadataReader metadataReader,
+            CopierReports copierReports,
             LeaderTransferClient leaderTransfers,
             ProducerIdManager producerIds,
             SchedulerClient schedulers,
@@ -318,7 +321,15 @@ public record Apis(
                                 backend.topics()::metadata, backend.gateway().as(owner), backend.controllerClient()),
                         timeouts,
                         executor),
-                new SchemaApi(access, backend.schemas(), timeouts), new StandbyApi(access, backend.topics(), backend.metadataReader(), backend.controllerClient(), backend.gateway(), backend.copierReports(), timeouts),
+                new SchemaApi(access, backend.schemas(), timeouts),
+                new StandbyApi(
+                        access,
+                        backend.topics(),
+                        backend.metadataReader(),
+                        backend.controllerClient(),
+                        backend.gateway(),
+                        backend.copierReports(),
+                        timeouts),
                 security,
                 backend.authenticator(),
                 access,

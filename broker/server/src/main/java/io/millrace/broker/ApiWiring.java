@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.requests.health.CopierReports;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -18,6 +17,7 @@ import io.millrace.protocol.Version;
 import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.requests.Apis;
 import io.millrace.requests.health.ClockMonitor;
+import io.millrace.requests.health.CopierReports;
 import io.millrace.requests.health.FileDescriptors;
 import io.millrace.requests.health.Finding;
 import io.millrace.requests.health.HealthMonitor;
@@ -75,7 +75,9 @@ final class ApiWiring {
         return new Apis.Backend(
                 newAuthenticator(),
                 resources.tls(),
-                new AccessControl(node.authorizer(this::currentMetadata), resources.audit, () -> node.topics.metadata().role()),
+                new AccessControl(node.authorizer(this::currentMetadata), resources.audit, () -> node.topics
+                        .metadata()
+                        .role()),
                 node.quotas,
                 node.metadata::current,
                 resources.metrics::scrape,
@@ -85,7 +87,10 @@ final class ApiWiring {
                 coordinators.reader,
                 node.leaders,
                 node.ledPartitions,
-                node.controllerClient, node.metadataReader, copierReports, new LeaderTransferClient(context.getSystem(), node.controller),
+                node.controllerClient,
+                node.metadataReader,
+                copierReports,
+                new LeaderTransferClient(context.getSystem(), node.controller),
                 node.producerIds,
                 coordinators.schedulers,
                 coordinators.groups,

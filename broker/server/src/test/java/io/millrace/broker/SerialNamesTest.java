@@ -49,7 +49,8 @@ class SerialNamesTest {
             metadata-outcome.replica-failed metadata.forwarded-proposal partition.remote-read-failed
             partition.status raft.hard-state
             controller.change-security controller-reply.security-change-rejected status.request status.response
-            controller.on-behalf-of controller-reply.not-authorized
+            controller.on-behalf-of controller-reply.not-authorized controller.change-role
+            partition.seal partition.fenced
             """;
 
     private static final ActorTestKit KIT =

@@ -16,12 +16,12 @@ final class AclCopier {
     private static final int REQUEST_RULES_MAX = 1_000;
 
     private final SecurityAdmin target;
-    private final MirroredTopics copies;
+    private final MirrorLedger ledger;
     private final String clusterId;
 
-    AclCopier(SecurityAdmin target, MirroredTopics copies, String clusterId) {
+    AclCopier(SecurityAdmin target, MirrorLedger ledger, String clusterId) {
         this.target = target;
-        this.copies = copies;
+        this.ledger = ledger;
         this.clusterId = clusterId;
     }
 
@@ -32,7 +32,7 @@ final class AclCopier {
                 wanted.stream().filter(rule -> !existing.contains(rule)).toList();
         List<Acl> removed = existing.stream()
                 .filter(rule -> rule.resourceType() != Resource.Type.TOPIC || topics.contains(rule.resourceName()))
-                .filter(rule -> !wanted.contains(rule) && clusterId.equals(copies.originOf(keyOf(rule))))
+                .filter(rule -> !wanted.contains(rule) && clusterId.equals(ledger.get(keyOf(rule))))
                 .toList();
         if (added.isEmpty() && removed.isEmpty()) {
             return;
@@ -46,13 +46,13 @@ final class AclCopier {
     }
 
     private void create(List<Acl> rules) {
-        copies.record(rules.stream().map(AclCopier::keyOf).toList(), clusterId);
+        ledger.put(rules.stream().map(AclCopier::keyOf).toList(), clusterId);
         target.createAcls(rules);
     }
 
     private void delete(List<Acl> rules) {
         target.deleteAcls(rules);
-        copies.record(rules.stream().map(AclCopier::keyOf).toList(), "");
+        ledger.put(rules.stream().map(AclCopier::keyOf).toList(), "");
     }
 
     private static void inBatches(List<Acl> rules, Acl.Permission permission, Consumer<List<Acl>> change) {

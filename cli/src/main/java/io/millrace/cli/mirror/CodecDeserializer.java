@@ -31,7 +31,7 @@ final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded>
     private static final List<Compression> BY_ID = List.of(Compression.values());
 
     /** A key or a value that is not null. */
-    record Decoded(Bytes bytes, Compression codec) {}
+    record Decoded(Bytes bytes, Compression codec, boolean transactional) {}
 
     private @Nullable KafkaConsumer<Decoded, Decoded> consumer;
 
@@ -50,7 +50,8 @@ final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded>
             for (Field field : PATH) {
                 current = field.get(current);
             }
-            return new Decoded(Bytes.wrap(data), BY_ID.get(((RecordBatch) current).compressionType().id));
+            RecordBatch batch = (RecordBatch) current;
+            return new Decoded(Bytes.wrap(data), BY_ID.get(batch.compressionType().id), batch.isTransactional());
         } catch (IllegalAccessException e) {
             throw new IllegalStateException(e);
         }

@@ -48,9 +48,20 @@ final class GroupOffsetCopier {
         }
     }
 
+    /** Returns the offsets of the partitions in which the group has none in the target. */
+    Map<TopicPartition, OffsetAndMetadata> missing(String group, Map<TopicPartition, OffsetAndMetadata> offsets) {
+        Map<TopicPartition, OffsetAndMetadata> missing = new HashMap<>(offsets);
+        missing.keySet().removeAll(written.getOrDefault(group, Map.of()).keySet());
+        if (!missing.isEmpty()) {
+            try (Consumer consumer = newConsumer(group)) {
+                missing.keySet().removeAll(consumer.committed(missing.keySet()).keySet());
+            }
+        }
+        return missing;
+    }
+
     private void commit(String group, Map<TopicPartition, OffsetAndMetadata> offsets) {
-        try (Consumer consumer = target.newConsumer(
-                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group).withAutoCommitInterval(Duration.ZERO)))) {
+        try (Consumer consumer = newConsumer(group)) {
             // A commit moves an offset backwards only after a seek.
             var rewound = consumer.committed(offsets.keySet()).entrySet().stream()
                     .filter(current -> current.getValue().offset()
@@ -62,5 +73,10 @@ final class GroupOffsetCopier {
             consumer.seekToEnd();
             consumer.commitSync(offsets);
         }
+    }
+
+    private Consumer newConsumer(String group) {
+        return target.newConsumer(
+                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group).withAutoCommitInterval(Duration.ZERO)));
     }
 }

@@ -3,14 +3,18 @@ package io.millrace.cli.mirror;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Acl;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,11 +26,13 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.LogTruncationException;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.common.TopicPartition;
@@ -40,6 +46,18 @@ final class Mirror implements AutoCloseable {
     private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(5);
     private static final int VERIFIED_KEYS_MAX = 2_000_000;
 
+    /** What a standby adds. With it, a problem stops only its own topic or partition, which each refresh tries again. */
+    interface Standby {
+        /** Returns whether a copy must be deleted, given the source's topics of the latest listing. */
+        boolean isObsolete(String topic, String sourceId, Map<String, SourceCluster.Topic> listed);
+
+        void beforeWrite(Map<TopicPartition, SourceCluster.Chunk> chunks);
+    }
+
+    private final @Nullable Standby standby;
+    private final MirrorLedger ledger;
+    private final List<String> topicProblems = new ArrayList<>();
+    private final Map<TopicPartition, Long> appliedStarts = new ConcurrentHashMap<>();
     private final SourceCluster source;
     private final MillraceClient target;
     private final MirrorOptions options;
@@ -47,11 +65,11 @@ final class Mirror implements AutoCloseable {
     private final MirroredTopics copies;
     private final GroupOffsetCopier groups;
     private final @Nullable SchemaCopier schemas;
-    private final ExecutorService writers = Executors.newFixedThreadPool(8);
+    private final ExecutorService writers = Executors.newFixedThreadPool(32);
     private final Map<String, SourceCluster.Topic> topics = new TreeMap<>();
-    private final Map<TopicPartition, Long> positions =
-            new TreeMap<>(Comparator.comparing(TopicPartition::topic).thenComparing(TopicPartition::partition));
-    private final Set<String> warnings = new HashSet<>();
+    private final Map<TopicPartition, Long> positions = new ConcurrentSkipListMap<>(
+            Comparator.comparing(TopicPartition::topic).thenComparing(TopicPartition::partition));
+    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
 
     /** The partitions that have stopped at a record that the target refuses, with the reasons. */
     private final Map<TopicPartition, String> stopped = new ConcurrentHashMap<>();
@@ -66,13 +84,16 @@ final class Mirror implements AutoCloseable {
             MillraceClient target,
             @Nullable SchemaCopier schemas,
             MirrorOptions options,
-            Console console) {
+            Console console,
+            @Nullable Standby standby) {
+        this.standby = standby;
+        this.ledger = new MirrorLedger(target);
         this.source = source;
         this.target = target;
         this.schemas = schemas;
         this.options = options;
         this.console = console;
-        this.copies = new MirroredTopics(target, options.replicationFactor, this::warn);
+        this.copies = new MirroredTopics(target, ledger, standby != null, options.replicationFactor, this::warn);
         this.groups = new GroupOffsetCopier(target);
     }
 
@@ -83,40 +104,77 @@ final class Mirror implements AutoCloseable {
             throw new CliException(
                     "the source and the target are the same cluster; name the target with --bootstrap-server");
         }
-        copies.reload();
-        topics.clear();
+        refresh(clusterId, listTopics());
+    }
+
+    /** Returns the selected topics by name. Any thread may call it. */
+    Map<String, SourceCluster.Topic> listTopics() {
+        Map<String, SourceCluster.Topic> listed = new TreeMap<>();
         for (SourceCluster.Topic topic :
-                source.topics(options.topics.asMatchPredicate().and(name -> !name.equals(MirroredTopics.ORIGINS)))) {
+                source.topics(options.topics.asMatchPredicate().and(name -> !name.equals(MirrorLedger.TOPIC)))) {
             if (TopicName.isInternal(topic.name())) {
                 warn("topic '" + topic.name() + "' is not copied, because its name is reserved for an internal topic");
-            } else if (copies.prepare(clusterId, topic)) {
-                topics.put(topic.name(), topic);
             } else {
-                warn("topic '" + topic.name() + "' has been cut over, and is no longer copied");
+                listed.put(topic.name(), topic);
             }
         }
-        copyAcls(false);
-        if (topics.isEmpty()) {
+        return listed;
+    }
+
+    /** @param origin names the source in the ledger */
+    void refresh(String origin, Map<String, SourceCluster.Topic> listed) {
+        copies.reload();
+        topics.clear();
+        topicProblems.clear();
+        Standby rules = standby;
+        Set<String> deleted =
+                rules == null ? Set.of() : copies.deleteIf(origin, (name, id) -> rules.isObsolete(name, id, listed));
+        deleted.forEach(name -> console.report("deleted the copy of topic " + name + "\n"));
+        appliedStarts.keySet().removeIf(partition -> deleted.contains(partition.topic()));
+        listed.values().forEach(topic -> prepare(origin, topic));
+        copyAcls(origin, standby != null);
+        if (standby != null) {
+            copies.copiesOf(origin, name -> !listed.containsKey(name))
+                    .forEach(
+                            name -> topicProblems.add("the source does not list topic '" + name + "'; check --topics"));
+        } else if (topics.isEmpty()) {
             throw new CliException("the source has no topic to copy; check --topics and the rights in --from-config");
         }
         Set<TopicPartition> added = new HashSet<>();
-        topics.values().forEach(topic -> IntStream.range(0, topic.partitions())
-                .forEach(number -> added.add(new TopicPartition(topic.name(), number))));
-        boolean removed = positions.keySet().retainAll(added);
+        topics.values().forEach(topic -> topic.allPartitions().forEach(added::add));
+        boolean removed = positions.keySet().removeIf(it -> !added.contains(it) || deleted.contains(it.topic()));
         stopped.keySet().retainAll(added);
         added.removeAll(positions.keySet());
+        if (standby != null) {
+            added.addAll(stopped.keySet());
+            stopped.clear();
+        }
         if (removed || !added.isEmpty()) {
             resume(added);
         }
         copySchemas();
     }
 
-    private void copyAcls(boolean writable) {
+    private void prepare(String origin, SourceCluster.Topic topic) {
+        try {
+            if (copies.prepare(origin, topic)) {
+                topics.put(topic.name(), topic);
+            } else {
+                warn("topic '" + topic.name() + "' has been cut over, and is no longer copied");
+            }
+        } catch (CliException | MillraceException e) {
+            if (standby == null || (e instanceof MillraceException failure && failure.isRetriable())) {
+                throw e;
+            }
+            topicProblems.add("cannot copy topic '" + topic.name() + "': " + e.getMessage());
+        }
+    }
+
+    private void copyAcls(String clusterId, boolean writable) {
         if (options.acls) {
-            String clusterId = source.clusterId();
             Set<String> names = copies.copiesOf(clusterId, options.topics.asMatchPredicate());
             Set<Acl> rules = AclTranslator.translate(source.acls(), names, this::warn);
-            new AclCopier(target.security(), copies, clusterId)
+            new AclCopier(target.security(), ledger, clusterId)
                     .copy(writable ? rules : AclTranslator.readOnly(rules), names, console::report);
         }
     }
@@ -145,27 +203,91 @@ final class Mirror implements AutoCloseable {
     }
 
     private void resume(Set<TopicPartition> partitions) {
+        // The copies are read first, because an earlier copier may still extend them.
+        Map<TopicPartition, BackupAdmin.LogBounds> copied = new ConcurrentHashMap<>();
+        inParallel(
+                partitions, partition -> copied.put(partition, target.backups().bounds(convert(partition))));
         Map<TopicPartition, Long> ends = source.highWatermarks(partitions);
-        source.startOffsets(partitions).forEach((partition, start) -> {
-            long position = importer(partition).endOffset();
-            boolean hasRecords = targetStart(partition) < position;
-            if (position > ends.getOrDefault(partition, 0L)
-                    || (hasRecords && position > start && !endsLikeSource(partition, position))) {
-                throw new CliException(
-                        partition + " differs from the source at offset " + (position - 1)
-                                + ": a client has written to the copy, or the source has lost records. Delete the copy to start again");
+        Map<TopicPartition, Long> starts = source.startOffsets(partitions);
+        Map<TopicPartition, Long> lastOffsets = new HashMap<>();
+        copied.forEach((partition, bounds) -> {
+            long start = starts.getOrDefault(partition, 0L);
+            long position = bounds.highWatermark();
+            boolean hasRecords = bounds.start() < position;
+            if (position > ends.getOrDefault(partition, 0L)) {
+                onDifference(partition, position - 1);
             } else if (position < start) {
                 skip(partition, position, start, hasRecords);
+            } else if (hasRecords && position > start) {
+                lastOffsets.put(partition, position - 1);
             }
             positions.put(partition, Math.max(position, start));
         });
+        Map<TopicPartition, List<StoredRecord>> last = source.readAt(lastOffsets);
+        inParallel(last.keySet(), partition -> checkLastRecord(partition, last.getOrDefault(partition, List.of())));
         source.seek(positions);
+        source.pause(stopped.keySet());
     }
 
-    private boolean endsLikeSource(TopicPartition partition, long end) {
-        RangeChecksum original = RangeChecksum.ofAll(sourceRange(partition, end - 1, end), false);
+    private void checkLastRecord(TopicPartition partition, List<StoredRecord> expected) {
+        long end = positionOf(partition);
+        RangeChecksum original = RangeChecksum.ofAll(expected::forEach, false);
         RangeChecksum copy = RangeChecksum.ofAll(targetRange(partition, end - 1, end), false);
-        return original.equals(copy) || (isCompacted(partition) && original.records() != copy.records());
+        if (!original.equals(copy) && !(isCompacted(partition) && original.records() != copy.records())) {
+            onDifference(partition, end - 1);
+            addDoubt(partition.topic(), "has records that the primary has lost");
+        }
+    }
+
+    private void onDifference(TopicPartition partition, long offset) {
+        String problem = partition + " differs from the source at offset " + offset;
+        if (standby == null) {
+            throw new CliException(
+                    problem
+                            + ": a client has written to the copy, or the source has lost records. Delete the copy to start again");
+        }
+        stopped.put(partition, problem + recopyHint(partition.topic()));
+    }
+
+    /** Records that a copy may differ from its source. A failback then assumes that they have nothing in common. */
+    void addDoubt(String topic, String reason) {
+        String key = Lineage.DOUBT + copies.uuidOf(topic);
+        if (ledger.get(key).isEmpty()) {
+            ledger.put(List.of(key), "the copy of topic '" + topic + "' " + reason + recopyHint(topic));
+        }
+    }
+
+    private static String recopyHint(String topic) {
+        return "; run 'millrace standby start --recopy " + topic + "'";
+    }
+
+    /** Returns why topics or partitions are not copied, or may differ from their sources. */
+    List<String> problems() {
+        var doubts = topics.keySet().stream().map(name -> ledger.get(Lineage.DOUBT + copies.uuidOf(name)));
+        return Stream.of(topicProblems.stream(), stopped.values().stream(), doubts)
+                .flatMap(all -> all)
+                .filter(problem -> !problem.isEmpty())
+                .toList();
+    }
+
+    /** Deletes the records that the source has deleted. Kafka Streams, for example, relies on that instead of retention. */
+    void copyStartOffsets(Map<TopicPartition, Long> starts) {
+        inParallel(positions.keySet(), partition -> {
+            long start = Math.min(starts.getOrDefault(partition, 0L), positionOf(partition));
+            if (start > appliedStarts.getOrDefault(partition, 0L)
+                    && !isCompacted(partition)
+                    && !stopped.containsKey(partition)) {
+                target.admin().deleteRecords(partition.topic(), partition.partition(), start);
+                appliedStarts.put(partition, start);
+            }
+        });
+    }
+
+    private void inParallel(Set<TopicPartition> partitions, Consumer<TopicPartition> action) {
+        CompletableFuture.allOf(partitions.stream()
+                        .map(partition -> CompletableFuture.runAsync(() -> action.accept(partition), writers))
+                        .toArray(CompletableFuture<?>[]::new))
+                .join();
     }
 
     private void skip(TopicPartition partition, long position, long start, boolean hasRecords) {
@@ -194,7 +316,7 @@ final class Mirror implements AutoCloseable {
     }
 
     /** Returns whether any partition has advanced. */
-    private boolean copyFor(Duration duration, BooleanSupplier isDone) {
+    boolean copyFor(Duration duration, BooleanSupplier isDone) {
         boolean advanced = false;
         for (long start = System.nanoTime();
                 System.nanoTime() - start < duration.toNanos() && !isDone.getAsBoolean(); ) {
@@ -203,8 +325,12 @@ final class Mirror implements AutoCloseable {
                 write(chunks);
                 advanced |= !chunks.isEmpty();
             } catch (LogTruncationException e) {
-                throw new CliException("the source has lost records of " + e.partitions()
-                        + " that were already copied. Delete the copy to start again");
+                if (standby == null) {
+                    throw new CliException("the source has lost records of " + e.partitions()
+                            + " that were already copied. Delete the copy to start again");
+                }
+                e.partitions().forEach(it -> addDoubt(it.topic(), "has records that the primary has lost"));
+                resume(e.partitions());
             } catch (OffsetOutOfRangeException e) {
                 resume(e.partitions());
             }
@@ -216,12 +342,10 @@ final class Mirror implements AutoCloseable {
         chunks.keySet().removeAll(stopped.keySet()); // A new assignment ends their pause.
         chunks.replaceAll(this::untilMissingSchema);
         chunks.entrySet().removeIf(it -> it.getValue().nextOffset() == positionOf(it.getKey()));
-        List<CompletableFuture<?>> writes = new ArrayList<>();
-        chunks.forEach((partition, chunk) -> {
-            long from = positionOf(partition);
-            writes.add(CompletableFuture.runAsync(() -> append(partition, from, chunk), writers));
-        });
-        CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new)).join();
+        if (standby != null) {
+            standby.beforeWrite(chunks);
+        }
+        inParallel(chunks.keySet(), it -> append(it, positionOf(it), Objects.requireNonNull(chunks.get(it))));
         chunks.forEach((partition, chunk) -> {
             if (!stopped.containsKey(partition)) {
                 positions.put(partition, chunk.nextOffset());
@@ -229,7 +353,7 @@ final class Mirror implements AutoCloseable {
             }
         });
         source.pause(stopped.keySet());
-        if (stopped.size() == positions.size()) {
+        if (standby == null && stopped.size() == positions.size()) {
             checkNoneStopped();
         }
     }
@@ -239,7 +363,12 @@ final class Mirror implements AutoCloseable {
             importer(partition).append(from, chunk.records(), chunk.codecs(), chunk.nextOffset());
         } catch (MillraceException e) {
             String problem = "cannot copy " + partition + " from offset " + from + ": " + e.getMessage();
-            if ("base_offset".equals(e.metadata().get("field"))) {
+            if (e.errorCode() == ErrorCode.ROLE_CHANGED) {
+                throw e;
+            } else if (standby != null && !e.isRetriable()) {
+                stopped.put(partition, problem);
+                return;
+            } else if ("base_offset".equals(e.metadata().get("field"))) {
                 throw new CliException(problem + ". Stop all other writers of the copy");
             } else if (e.errorCode() != ErrorCode.MESSAGE_TOO_LARGE && e.errorCode() != ErrorCode.INVALID_REQUEST) {
                 throw e.isRetriable() ? e : new CliException(problem);
@@ -256,19 +385,50 @@ final class Mirror implements AutoCloseable {
 
     /** Copies the offsets, but never beyond the copied records. */
     private void copyGroups() {
-        for (String group : selectedGroups()) {
-            var offsets = source.committed(group).entrySet().stream()
-                    .filter(entry -> positions.containsKey(entry.getKey()))
+        copyGroups(exportGroups(), positions, false).forEach(this::warn);
+    }
+
+    /** Returns the committed offsets by group. Any thread may call it. */
+    Map<String, Map<TopicPartition, OffsetAndMetadata>> exportGroups() {
+        return selectedGroups().stream().distinct().collect(Collectors.toMap(group -> group, source::committed));
+    }
+
+    /**
+     * Writes exported offsets, up to the given ends, and returns the problems. One thread at a time may call it.
+     *
+     * @param onlyMissing whether to keep the offsets that the target has
+     */
+    List<String> copyGroups(
+            Map<String, Map<TopicPartition, OffsetAndMetadata>> exported,
+            Map<TopicPartition, Long> ends,
+            boolean onlyMissing) {
+        List<String> problems = new ArrayList<>();
+        exported.forEach((group, committed) -> {
+            var offsets = committed.entrySet().stream()
+                    .filter(entry -> ends.containsKey(entry.getKey()))
                     .collect(Collectors.toMap(
-                            entry -> new io.millrace.protocol.TopicPartition(
-                                    entry.getKey().topic(), entry.getKey().partition()),
+                            entry -> convert(entry.getKey()),
                             entry -> new OffsetAndMetadata(
-                                    Math.min(entry.getValue().offset(), positionOf(entry.getKey())),
+                                    Math.min(entry.getValue().offset(), ends.getOrDefault(entry.getKey(), 0L)),
                                     entry.getValue().metadata())));
-            if (!groups.copy(group, offsets)) {
-                warn("the offsets of group '" + group + "' are not copied while it has members in the target");
+            if (!groups.copy(group, onlyMissing ? groups.missing(group, offsets) : offsets)) {
+                problems.add("the offsets of group '" + group + "' are not copied while it has members in the target");
             }
-        }
+        });
+        return problems;
+    }
+
+    static io.millrace.protocol.TopicPartition convert(TopicPartition partition) {
+        return new io.millrace.protocol.TopicPartition(partition.topic(), partition.partition());
+    }
+
+    /** Returns a view of the ends of the copies. */
+    Map<TopicPartition, Long> positions() {
+        return Collections.unmodifiableMap(positions);
+    }
+
+    MirrorLedger ledger() {
+        return ledger;
     }
 
     private Map<TopicPartition, Long> lags(Map<TopicPartition, Long> ends) {
@@ -293,10 +453,8 @@ final class Mirror implements AutoCloseable {
                         .orElse("")));
     }
 
-    /** Finishes the copy, or throws without marking any topic if it differs from the source. */
-    void cutOver(Duration timeout) {
-        Map<TopicPartition, Long> ends = source.highWatermarks(positions.keySet());
-        copySchemas();
+    /** Copies up to these offsets, or throws if a partition has stopped or none advances within the timeout. */
+    void copyUntil(Map<TopicPartition, Long> ends, Duration timeout) {
         BooleanSupplier isDone = () -> stopped.keySet().containsAll(lags(ends).keySet());
         while (!isDone.getAsBoolean()) {
             if (!copyFor(timeout, isDone)) {
@@ -306,6 +464,13 @@ final class Mirror implements AutoCloseable {
             reportLag(ends);
         }
         checkNoneStopped();
+    }
+
+    /** Finishes the copy, or throws without marking any topic if it differs from the source. */
+    void cutOver(Duration timeout) {
+        Map<TopicPartition, Long> ends = source.highWatermarks(positions.keySet());
+        copySchemas();
+        copyUntil(ends, timeout);
         checkSourceIsIdle(ends);
         Map<TopicPartition, Long> starts = source.startOffsets(positions.keySet());
         List<TopicPartition> different = positions.keySet().stream()
@@ -325,7 +490,7 @@ final class Mirror implements AutoCloseable {
         if (schemas != null) {
             target.schemas().reserveIds(schemas.lastReservedId());
         }
-        copyAcls(true);
+        copyAcls(source.clusterId(), true);
         topics.values().forEach(copies::finish);
         console.report("all partitions match; the clients can now use the target\n");
     }
@@ -354,7 +519,7 @@ final class Mirror implements AutoCloseable {
                 .toList();
     }
 
-    private void checkSourceIsIdle(Map<TopicPartition, Long> ends) {
+    void checkSourceIsIdle(Map<TopicPartition, Long> ends) {
         Map<TopicPartition, Long> changed = new HashMap<>(source.highWatermarks(positions.keySet()));
         changed.entrySet().removeAll(ends.entrySet());
         if (!changed.isEmpty()) {
@@ -395,10 +560,13 @@ final class Mirror implements AutoCloseable {
     }
 
     private RangeChecksum.Range targetRange(TopicPartition partition, long from, long until) {
-        return visitor -> copies.read(partition.topic(), partition.partition(), from, until, visitor);
+        // A migrated copy has no transactions, so those of another writer count too. A former primary has its own.
+        IsolationLevel isolation = standby == null ? IsolationLevel.READ_UNCOMMITTED : IsolationLevel.READ_COMMITTED;
+        return visitor -> MirrorLedger.read(
+                target.reader(partition.topic(), partition.partition()), from, until, isolation, visitor);
     }
 
-    private SourceCluster.Topic topicOf(TopicPartition partition) {
+    SourceCluster.Topic topicOf(TopicPartition partition) {
         return Objects.requireNonNull(topics.get(partition.topic()));
     }
 
@@ -406,7 +574,7 @@ final class Mirror implements AutoCloseable {
         return topicOf(partition).isCompacted();
     }
 
-    private long positionOf(TopicPartition partition) {
+    long positionOf(TopicPartition partition) {
         return Objects.requireNonNull(positions.get(partition));
     }
 

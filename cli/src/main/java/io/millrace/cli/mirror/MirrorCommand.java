@@ -5,13 +5,15 @@ import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
-import java.net.URI;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.RetriableException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 
 /** The {@code millrace mirror} command. Once it has started, it survives outages of both clusters. */
 @Command(
@@ -23,6 +25,35 @@ import picocli.CommandLine.Mixin;
             "Records keep their offsets. The mirror runs until it is stopped, and a new run continues where the last one ended."
         })
 public final class MirrorCommand extends ClientCommand {
+    @Option(
+            names = "--from",
+            required = true,
+            paramLabel = "HOST:PORT[,...]",
+            description = "Brokers of the source, a Kafka or Millrace cluster.")
+    String from = "";
+
+    @Option(
+            names = "--from-config",
+            paramLabel = "FILE",
+            description = "Kafka client properties for the source, such as TLS and SASL.")
+    @Nullable Path config;
+
+    @Option(
+            names = "--skip-deleted",
+            description = "Continue if the source has deleted records before they were copied.")
+    boolean skipDeleted;
+
+    @Option(
+            names = "--cutover",
+            description =
+                    "Copy the rest, compare counts and checksums, copy the final offsets, and exit. First stop the source's clients and the running mirror.")
+    boolean cutover;
+
+    @Option(
+            names = "--ignore-timestamps",
+            description = "Omit timestamps from the checksums. Needed for records that have none in the source.")
+    boolean ignoreTimestamps;
+
     @Mixin
     private final MirrorOptions options = new MirrorOptions();
 
@@ -32,11 +63,12 @@ public final class MirrorCommand extends ClientCommand {
 
     @Override
     protected void validate() {
-        URI url = options.registry;
-        if (url != null && (url.getHost() == null || !url.toString().matches("https?://[^@?#]+"))) {
-            throw usageError("--schema-registry must be http[s]://HOST[:PORT][/PATH];"
-                    + " put a user and password in the file of --registry-credentials");
-        }
+        options.validate(this);
+        options.from = from;
+        options.config = config;
+        options.skipDeleted = skipDeleted;
+        options.cutover = cutover;
+        options.ignoreTimestamps = ignoreTimestamps;
     }
 
     @Override
@@ -45,7 +77,7 @@ public final class MirrorCommand extends ClientCommand {
         boolean started = false;
         while (true) {
             try (SourceCluster source = new SourceCluster(options, timeout());
-                    Mirror mirror = new Mirror(source, client, schemas, options, console)) {
+                    Mirror mirror = new Mirror(source, client, schemas, options, console, null)) {
                 mirror.refresh();
                 if (options.cutover) {
                     mirror.cutOver(timeout());
@@ -54,14 +86,11 @@ public final class MirrorCommand extends ClientCommand {
                 started = true;
                 mirror.follow();
             } catch (RuntimeException thrown) {
-                RuntimeException e =
-                        thrown instanceof CompletionException && thrown.getCause() instanceof RuntimeException cause
-                                ? cause
-                                : thrown;
+                RuntimeException e = unwrap(thrown);
                 boolean retriable = e instanceof RetriableException
                         || (e instanceof MillraceException failure && failure.isRetriable());
                 if (!started || !retriable) {
-                    throw e instanceof KafkaException ? sourceFailure(e) : e;
+                    throw e instanceof KafkaException ? sourceFailure(from, e) : e;
                 }
                 console.warn(List.of(e.getMessage() + "; retrying"));
                 pause("interrupted");
@@ -69,8 +98,14 @@ public final class MirrorCommand extends ClientCommand {
         }
     }
 
-    private CliException sourceFailure(RuntimeException e) {
+    static RuntimeException unwrap(RuntimeException thrown) {
+        return thrown instanceof CompletionException && thrown.getCause() instanceof RuntimeException cause
+                ? cause
+                : thrown;
+    }
+
+    static CliException sourceFailure(String address, RuntimeException e) {
         String cause = e.getCause() == null ? "" : " (" + e.getCause().getMessage() + ")";
-        return new CliException("cannot read from " + options.from + ": " + e.getMessage() + cause);
+        return new CliException("cannot read from " + address + ": " + e.getMessage() + cause);
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.cli.support.ClientCommand;
 import io.millrace.client.admin.Admin;
 import java.net.URI;
 import java.nio.file.Path;
@@ -7,20 +8,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options of {@code millrace mirror}. */
+/** The options of the mirror. The commands set those without an annotation. */
 final class MirrorOptions {
-    @Option(
-            names = "--from",
-            required = true,
-            paramLabel = "HOST:PORT[,...]",
-            description = "Brokers of the source, a Kafka or Millrace cluster.")
     String from = "";
 
-    @Option(
-            names = "--from-config",
-            paramLabel = "FILE",
-            description = "Kafka client properties for the source, such as TLS and SASL.")
     @Nullable Path config;
+
+    boolean skipDeleted;
+    boolean cutover;
+    boolean ignoreTimestamps;
 
     @Option(
             names = "--topics",
@@ -41,25 +37,9 @@ final class MirrorOptions {
     int replicationFactor = Admin.REPLICATION_FACTOR_DEFAULT;
 
     @Option(
-            names = "--skip-deleted",
-            description = "Continue if the source has deleted records before they were copied.")
-    boolean skipDeleted;
-
-    @Option(
-            names = "--cutover",
-            description =
-                    "Copy the rest, compare counts and checksums, copy the final offsets, and exit. First stop the source's clients and the running mirror.")
-    boolean cutover;
-
-    @Option(
-            names = "--ignore-timestamps",
-            description = "Omit timestamps from the checksums. Needed for records that have none in the source.")
-    boolean ignoreTimestamps;
-
-    @Option(
             names = "--acls",
             description = "Also copy the ACLs of the copied topics, and of all groups and transactional ids."
-                    + " Rights to change a topic follow at the cutover.")
+                    + " For a migration, rights to change a topic follow at the cutover.")
     boolean acls;
 
     @Option(names = "--schema-registry", paramLabel = "URL", description = "Also copy this registry, with its ids.")
@@ -73,4 +53,12 @@ final class MirrorOptions {
 
     @Option(names = "--subjects", paramLabel = "REGEX", description = "Subjects to copy. Default: all.")
     Pattern subjects = Pattern.compile(".*");
+
+    void validate(ClientCommand command) {
+        URI url = registry;
+        if (url != null && (url.getHost() == null || !url.toString().matches("https?://[^@?#]+"))) {
+            throw command.usageError("--schema-registry must be http[s]://HOST[:PORT][/PATH];"
+                    + " put a user and password in the file of --registry-credentials");
+        }
+    }
 }

@@ -6,13 +6,6 @@ import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.consumer.FetchOptions;
-import io.millrace.client.consumer.FetchedRecords;
-import io.millrace.client.consumer.IsolationLevel;
-import io.millrace.client.producer.Producer;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.protocol.Bytes;
-import io.millrace.protocol.record.StoredRecord;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +13,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -28,27 +21,34 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The mirror's topics in the target. The compacted topic {@value #ORIGINS} maps each one's UUID to its source, so that
- * the mirror never appends to a topic with other content. It also maps each copied ACL rule to its source.
- * Not thread-safe.
+ * The mirror's topics in the target. The {@link MirrorLedger} maps each one's UUID to its source, so that the mirror
+ * never appends to a topic with other content. Not thread-safe.
  */
 final class MirroredTopics {
-    static final String ORIGINS = "millrace-mirror";
+
     private static final String CUT_OVER = "cut over";
 
     /** The settings that describe the source's brokers and not its data. */
     private static final Pattern NOT_COPIED =
             Pattern.compile("min\\.insync\\.replicas|(unclean|remote|local|leader|follower)\\..*");
 
+    /** A standby also tiers what its primary tiers, in its own directory of its own store. */
+    private static final Pattern NOT_COPIED_TO_STANDBY =
+            Pattern.compile("(unclean|leader|follower|remote\\.restore)\\..*");
+
     private final MillraceClient client;
     private final Admin admin;
     private final int replicationFactor;
     private final Consumer<String> warn;
-    private final Map<String, String> origins = new HashMap<>();
+    private final MirrorLedger ledger;
+    private final boolean standby;
     private final Map<String, TopicDescription> existing = new HashMap<>();
     private final Map<String, Map<String, String>> appliedSettings = new HashMap<>();
 
-    MirroredTopics(MillraceClient client, int replicationFactor, Consumer<String> warn) {
+    MirroredTopics(
+            MillraceClient client, MirrorLedger ledger, boolean standby, int replicationFactor, Consumer<String> warn) {
+        this.ledger = ledger;
+        this.standby = standby;
         this.client = client;
         this.admin = client.admin();
         this.replicationFactor = replicationFactor;
@@ -58,15 +58,28 @@ final class MirroredTopics {
     void reload() {
         existing.clear();
         admin.listTopics(false).forEach(topic -> existing.put(topic.name(), topic));
-        findOrCreate(ORIGINS, 1, Map.of("cleanup.policy", "compact", "flush.policy", "commit"));
-        read(
-                ORIGINS,
-                0,
-                0,
-                client.importer(ORIGINS, 0).endOffset(),
-                record -> origins.put(
-                        Objects.requireNonNull(record.key()).toUtf8(),
-                        Objects.requireNonNullElse(record.value(), Bytes.EMPTY).toUtf8()));
+        if (!existing.containsKey(MirrorLedger.TOPIC)) {
+            ledger.create(replicationFactor);
+        }
+        ledger.reload();
+    }
+
+    /** Deletes the copies that match, given their name and the id of their source. Returns their names. */
+    Set<String> deleteIf(String clusterId, BiPredicate<String, String> isObsolete) {
+        Set<String> names = copiesOf(
+                clusterId,
+                name -> isObsolete.test(name, ledger.get(uuidOf(name)).substring(clusterId.length() + 1)));
+        for (String name : names) {
+            admin.deleteTopic(name);
+            ledger.put(List.of(uuidOf(name), Lineage.DOUBT + uuidOf(name)), "");
+            existing.remove(name);
+            appliedSettings.remove(name);
+        }
+        return names;
+    }
+
+    String uuidOf(String topic) {
+        return Objects.requireNonNull(existing.get(topic)).uuid().toString();
     }
 
     /** Creates or updates the copy of a topic. Returns false if it has already been cut over. */
@@ -76,11 +89,11 @@ final class MirroredTopics {
         TopicDescription topic = findOrCreate(source.name(), source.partitions(), retention);
         int partitions = topic.partitions().size();
         String origin = clusterId + " " + source.id();
-        String recorded = origins.get(topic.uuid().toString());
+        String recorded = ledger.get(topic.uuid().toString());
         if (CUT_OVER.equals(recorded)) {
             return false;
         }
-        boolean isCopy = recorded == null
+        boolean isCopy = recorded.isEmpty()
                 ? IntStream.range(0, partitions)
                         .allMatch(partition ->
                                 client.importer(topic.name(), partition).endOffset() == 0)
@@ -90,14 +103,15 @@ final class MirroredTopics {
                     "topic '" + topic.name()
                             + "' exists in the target, but is not a copy of the source's current topic. Delete it, or exclude it with --topics");
         }
-        if (recorded == null) {
+        if (recorded.isEmpty()) {
             record(topic, origin);
         }
         if (partitions < source.partitions()) {
             admin.growTopic(topic.name(), source.partitions());
         }
         // Validation would refuse records that are older than the setting, or whose schema is not yet copied.
-        applySettings(source, name -> !name.startsWith("deduplication.") && !name.contains("schema.validation"));
+        applySettings(
+                source, name -> standby || (!name.startsWith("deduplication.") && !name.contains("schema.validation")));
         return true;
     }
 
@@ -115,29 +129,13 @@ final class MirroredTopics {
     }
 
     private void record(TopicDescription topic, String origin) {
-        record(List.of(topic.uuid().toString()), origin);
-    }
-
-    /** Stores the origin of topics or ACL rules. An empty origin deletes it. */
-    void record(List<String> keys, String origin) {
-        Bytes value = origin.isEmpty() ? null : Bytes.utf8(origin);
-        try (Producer producer = client.newProducer()) {
-            keys.stream()
-                    .map(key -> producer.send(ProducerRecord.of(ORIGINS, Bytes.utf8(key), value)))
-                    .toList()
-                    .forEach(CompletableFuture::join);
-        }
-        keys.forEach(key -> origins.put(key, origin));
-    }
-
-    String originOf(String key) {
-        return origins.getOrDefault(key, "");
+        ledger.put(List.of(topic.uuid().toString()), origin);
     }
 
     /** Returns the copies that are not cut over, including those of topics that the source has deleted. */
     Set<String> copiesOf(String clusterId, Predicate<String> selected) {
         return existing.values().stream()
-                .filter(topic -> originOf(topic.uuid().toString()).startsWith(clusterId + " "))
+                .filter(topic -> ledger.get(topic.uuid().toString()).startsWith(clusterId + " "))
                 .map(TopicDescription::name)
                 .filter(selected)
                 .collect(Collectors.toSet());
@@ -145,8 +143,12 @@ final class MirroredTopics {
 
     private void applySettings(SourceCluster.Topic source, Predicate<String> included) {
         Map<String, String> wanted = new TreeMap<>(source.settings());
-        wanted.keySet().removeIf(included.negate().or(NOT_COPIED.asMatchPredicate()));
-        Map<String, String> previous = appliedSettings.getOrDefault(source.name(), Map.of());
+        wanted.keySet()
+                .removeIf(included.negate().or((standby ? NOT_COPIED_TO_STANDBY : NOT_COPIED).asMatchPredicate()));
+        // A standby also resets what the primary has reset while no copier ran.
+        Map<String, String> found =
+                standby ? Objects.requireNonNull(existing.get(source.name())).configs() : Map.of();
+        Map<String, String> previous = appliedSettings.getOrDefault(source.name(), found);
         List<String> removed = previous.keySet().stream()
                 .filter(name -> !wanted.containsKey(name))
                 .toList();
@@ -170,17 +172,6 @@ final class MirroredTopics {
                 throw e;
             }
             return Optional.of(String.valueOf(e.getMessage()));
-        }
-    }
-
-    /** Visits the records of an offset range. A copy has no transactions, so those of another writer count too. */
-    void read(String topic, int partition, long from, long until, Consumer<StoredRecord> visitor) {
-        FetchOptions all = FetchOptions.DEFAULT.withIsolationLevel(IsolationLevel.READ_UNCOMMITTED);
-        for (long offset = from; offset < until; ) {
-            FetchedRecords fetched =
-                    client.reader(topic, partition).fetch(offset, all).join();
-            fetched.records().stream().filter(record -> record.offset() < until).forEach(visitor);
-            offset = fetched.nextOffset();
         }
     }
 }

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -26,14 +27,17 @@ import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.GroupListing;
+import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.AclBinding;
@@ -42,9 +46,13 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.SecurityDisabledException;
 import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.jspecify.annotations.Nullable;
 
-/** Read-only access to the source through Kafka's own client. It reads only committed records. Not thread-safe. */
+/**
+ * Read-only access to the source through Kafka's own client. It reads only committed records. One thread may read
+ * records, and any thread may call the other methods.
+ */
 final class SourceCluster implements AutoCloseable {
     private static final Duration POLL_TIMEOUT = Duration.ofMillis(200);
 
@@ -61,6 +69,10 @@ final class SourceCluster implements AutoCloseable {
         boolean isCompacted() {
             return settings.getOrDefault("cleanup.policy", "").contains("compact");
         }
+
+        Stream<TopicPartition> allPartitions() {
+            return IntStream.range(0, partitions).mapToObj(number -> new TopicPartition(name, number));
+        }
     }
 
     /** The records between the previous position of a partition and its new one. */
@@ -69,6 +81,7 @@ final class SourceCluster implements AutoCloseable {
     private final Admin admin;
     private final KafkaConsumer<Decoded, Decoded> consumer;
     private final Duration timeout;
+    private final Set<TopicPartition> transactional = new HashSet<>();
 
     SourceCluster(MirrorOptions options, Duration timeout) {
         this.timeout = timeout;
@@ -146,6 +159,19 @@ final class SourceCluster implements AutoCloseable {
                 .toList();
     }
 
+    /** Returns whether a topic was deleted. It fails for one that an ACL hides, which a listing would just omit. */
+    boolean isDeleted(String name, String id) {
+        try {
+            return await(admin.describeTopics(List.of(name)).allTopicNames()).values().stream()
+                    .noneMatch(topic -> topic.topicId().toString().equals(id));
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof UnknownTopicOrPartitionException) {
+                return true;
+            }
+            throw e;
+        }
+    }
+
     private static ConfigResource resource(String topic) {
         return new ConfigResource(ConfigResource.Type.TOPIC, topic);
     }
@@ -158,16 +184,24 @@ final class SourceCluster implements AutoCloseable {
     }
 
     Map<TopicPartition, Long> startOffsets(Set<TopicPartition> partitions) {
-        return offsets(partitions, OffsetSpec.earliest());
+        return offsets(partitions, OffsetSpec.earliest(), IsolationLevel.READ_UNCOMMITTED);
     }
 
     Map<TopicPartition, Long> highWatermarks(Set<TopicPartition> partitions) {
-        return offsets(partitions, OffsetSpec.latest());
+        return offsets(partitions, OffsetSpec.latest(), IsolationLevel.READ_UNCOMMITTED);
     }
 
-    private Map<TopicPartition, Long> offsets(Set<TopicPartition> partitions, OffsetSpec spec) {
+    Map<TopicPartition, Long> lastStableOffsets(Set<TopicPartition> partitions) {
+        return offsets(partitions, OffsetSpec.latest(), IsolationLevel.READ_COMMITTED);
+    }
+
+    private Map<TopicPartition, Long> offsets(
+            Set<TopicPartition> partitions, OffsetSpec spec, IsolationLevel isolation) {
         var request = partitions.stream().collect(Collectors.toMap(partition -> partition, partition -> spec));
-        return await(admin.listOffsets(request).all()).entrySet().stream()
+        return await(admin.listOffsets(request, new ListOffsetsOptions(isolation))
+                        .all())
+                .entrySet()
+                .stream()
                 .collect(Collectors.toMap(
                         Map.Entry::getKey, entry -> entry.getValue().offset()));
     }
@@ -193,6 +227,7 @@ final class SourceCluster implements AutoCloseable {
     /** Reads exactly these partitions from now on. */
     void seek(Map<TopicPartition, Long> positions) {
         consumer.assign(positions.keySet());
+        resumeAll();
         positions.forEach(consumer::seek);
     }
 
@@ -227,7 +262,11 @@ final class SourceCluster implements AutoCloseable {
                 for (var original : polled.records(next.getKey())) {
                     StoredRecord record = convert(original);
                     records.add(record);
-                    codecs.add(codecOf(original, codecs));
+                    Decoded part = original.value() == null ? original.key() : original.value();
+                    if (part != null && part.transactional()) {
+                        transactional.add(next.getKey());
+                    }
+                    codecs.add(codecOf(part, codecs));
                     heapBytes += RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers())
                             + (1L + record.headers().size()) * RecordLimits.OBJECT_BYTES;
                 }
@@ -237,6 +276,34 @@ final class SourceCluster implements AutoCloseable {
             }
         }
         return chunks;
+    }
+
+    /** Returns the partitions in which records of a transaction were read since the last call. */
+    Set<TopicPartition> takeTransactional() {
+        Set<TopicPartition> taken = new HashSet<>(transactional);
+        transactional.clear();
+        return taken;
+    }
+
+    /** Returns the record at one offset of each partition, or none for a gap. Call {@link #seek} before the next poll. */
+    Map<TopicPartition, List<StoredRecord>> readAt(Map<TopicPartition, Long> offsets) {
+        Map<TopicPartition, List<StoredRecord>> found = new HashMap<>();
+        seek(offsets);
+        for (long progressNanos = System.nanoTime(); found.size() < offsets.size(); ) {
+            Map<TopicPartition, Chunk> chunks = poll();
+            pause(chunks.keySet());
+            chunks.forEach((partition, chunk) -> found.putIfAbsent(
+                    partition,
+                    chunk.records().stream()
+                            .filter(record -> record.offset() == offsets.getOrDefault(partition, -1L))
+                            .toList()));
+            if (!chunks.isEmpty()) {
+                progressNanos = System.nanoTime();
+            } else if (System.nanoTime() - progressNanos > timeout.toNanos()) {
+                throw new TimeoutException("Timed out comparing the last copied records with the source");
+            }
+        }
+        return found;
     }
 
     /** Visits the records of an offset range. Call {@link #seek} before the next poll. */
@@ -258,8 +325,7 @@ final class SourceCluster implements AutoCloseable {
     }
 
     /** No deserializer sees a record without a key and a value, so it gets the codec of its predecessor. */
-    private static Compression codecOf(ConsumerRecord<Decoded, Decoded> record, List<Compression> earlier) {
-        Decoded part = record.value() == null ? record.key() : record.value();
+    private static Compression codecOf(@Nullable Decoded part, List<Compression> earlier) {
         if (part != null) {
             return part.codec();
         }

@@ -1,4 +1,7 @@
-/** The migration of topics and group offsets from Kafka or another Millrace (decision 058). Start with {@code Mirror}. */
+/**
+ * The copying of a Kafka or another Millrace, for a migration (decision 058) or a standby (decision 078). Start with
+ * {@code Mirror}. {@code StandbySession} runs it for a standby, and {@code Switchover} changes the roles.
+ */
 @NullMarked
 package io.millrace.cli.mirror;
 

@@ -1,10 +1,10 @@
 package io.millrace.cli.support;
 
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
 import io.millrace.client.MillraceClient;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -25,7 +25,7 @@ public abstract class ClientCommand implements Runnable {
 
     private MillraceClient.@Nullable Builder builder;
 
-protected ClientCommand(Console console) {
+    protected ClientCommand(Console console) {
         this.console = console;
     }
 
@@ -34,7 +34,7 @@ protected ClientCommand(Console console) {
         rejectOptionsOfParents();
         validate();
         builder = connection.builder(console);
-try (MillraceClient client = ConnectionOptions.build(builder)) {
+        try (MillraceClient client = ConnectionOptions.build(builder)) {
             run(client);
         }
     }
@@ -59,11 +59,14 @@ try (MillraceClient client = ConnectionOptions.build(builder)) {
     protected abstract void run(MillraceClient client);
 
     /** Creates another client of the same cluster, for the copier that holds this version of its role. */
-public final MillraceClient newCopierClient(String clusterId, long roleVersion) {
-return Objects.requireNonNull(builder).clusterId(clusterId).roleVersion(roleVersion).build();
-}
+    public final MillraceClient newCopierClient(String clusterId, long roleVersion) {
+        return Objects.requireNonNull(builder)
+                .clusterId(clusterId)
+                .roleVersion(roleVersion)
+                .build();
+    }
 
-/** Returns how long to wait while the cluster makes no progress. */
+    /** Returns how long to wait while the cluster makes no progress. */
     public final Duration timeout() {
         return connection.timeout();
     }

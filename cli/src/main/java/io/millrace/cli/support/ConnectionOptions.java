@@ -72,17 +72,21 @@ public final class ConnectionOptions {
 
     /** Creates a client that produces and fetches over the given transport. It connects lazily. */
     public MillraceClient client(Console console, Transport transport) {
-return build(builder(console).transport(transport));
-}
+        return build(builder(console).transport(transport));
+    }
 
-/** Creates a client, and reports unusable TLS files as an error of the command. */
-public static MillraceClient build(MillraceClient.Builder builder) {
-try { return builder.build(); } catch (IllegalArgumentException e) { throw new CliException(String.valueOf(e.getMessage())); }
-}
+    /** Creates a client, and reports unusable TLS files as an error of the command. */
+    public static MillraceClient build(MillraceClient.Builder builder) {
+        try {
+            return builder.build();
+        } catch (IllegalArgumentException e) {
+            throw new CliException(String.valueOf(e.getMessage()));
+        }
+    }
 
-/** Returns a builder with these options. It may prompt for a password. */
-MillraceClient.Builder builder(Console console) {
-Target target = target(console.environment());
+    /** Returns a builder with these options. It may prompt for a password. */
+    MillraceClient.Builder builder(Console console) {
+        Target target = target(console.environment());
         target.security().problem().ifPresent(problem -> {
             throw new ParameterException(command.commandLine(), problem);
         });
@@ -90,7 +94,8 @@ Target target = target(console.environment());
                 .bootstrap(target.addresses())
                 .timeout(timeout)
                 .firstContactTimeout(timeout.compareTo(FIRST_CONTACT_TIMEOUT) < 0 ? timeout : FIRST_CONTACT_TIMEOUT);
-        if (target.security().isEmpty()) { return builder;
+        if (target.security().isEmpty()) {
+            return builder;
         }
         try {
             if (target.security().usesTls()) {
@@ -98,7 +103,8 @@ Target target = target(console.environment());
             } else {
                 builder.allowPlaintextCredentials();
             }
-            credentials(target.security(), console).ifPresent(builder::credentials); return builder;
+            credentials(target.security(), console).ifPresent(builder::credentials);
+            return builder;
         } catch (IllegalArgumentException e) {
             throw new CliException(String.valueOf(e.getMessage()));
         }

@@ -1,7 +1,5 @@
 package io.millrace.client;
 
-import io.millrace.client.internal.admin.DefaultStandbyAdmin;
-import io.millrace.client.admin.StandbyAdmin;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
@@ -10,6 +8,7 @@ import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.RouteAdmin;
 import io.millrace.client.admin.SchemaAdmin;
 import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.client.admin.StandbyAdmin;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
@@ -28,6 +27,7 @@ import io.millrace.client.internal.admin.DefaultBackupAdmin;
 import io.millrace.client.internal.admin.DefaultRouteAdmin;
 import io.millrace.client.internal.admin.DefaultSchemaAdmin;
 import io.millrace.client.internal.admin.DefaultSecurityAdmin;
+import io.millrace.client.internal.admin.DefaultStandbyAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionImporter;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
@@ -433,7 +433,9 @@ public final class MillraceClient implements AutoCloseable {
      *
      * @return a view that uses this client's connections
      */
-    public StandbyAdmin standby() { return new DefaultStandbyAdmin(caller); }
+    public StandbyAdmin standby() {
+        return new DefaultStandbyAdmin(caller);
+    }
 
     /**
      * Returns how long brokers have delayed this client's requests because of its quota.
@@ -500,7 +502,7 @@ public final class MillraceClient implements AutoCloseable {
         private RetryPolicy retryPolicy = RetryPolicy.DEFAULT;
         private String rack = "";
         private String clusterId = "";
-private long roleVersion;
+        private long roleVersion;
         private Transport transport = Transport.AUTO;
         private Tracing tracing = Tracing.NONE;
         private @Nullable TlsSettings tls;
@@ -600,7 +602,9 @@ private long roleVersion;
          * @return this builder
          */
         public Builder clusterId(String expectedClusterId) {
-            clusterId = expectedClusterId; return this; }
+            clusterId = expectedClusterId;
+            return this;
+        }
 
         /**
          * Makes this the client of a standby's copier, which may change a read-only cluster. It needs a super user. Once
@@ -609,7 +613,10 @@ private long roleVersion;
          * @param version the version of the role that the copier has made, or 0 for an ordinary client
          * @return this builder
          */
-        public Builder roleVersion(long version) { roleVersion = version; return this; }
+        public Builder roleVersion(long version) {
+            roleVersion = version;
+            return this;
+        }
 
         /**
          * Sets the protocol for produce and fetch requests. The default is {@link Transport#AUTO}.

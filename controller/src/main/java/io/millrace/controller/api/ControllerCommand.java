@@ -1,6 +1,5 @@
 package io.millrace.controller.api;
 
-import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.typed.ActorRef;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.databind.annotation.JsonTypeIdResolver;
@@ -16,6 +15,7 @@ import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.SecurityChange;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;

@@ -94,9 +94,10 @@ public final class DecisionLog {
             return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
         }
         if (request instanceof ControllerCommand.ChangeRole change) {
-return "change the role to " + change.role().kind() + ", version " + change.role().version();
-}
-if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
+            return "change the role to " + change.role().kind() + ", version "
+                    + change.role().version();
+        }
+        if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
             return "upgrade to feature level " + upgrade.level();
         }
         if (request instanceof ControllerCommand.ChangeSecurity security) {

@@ -1,7 +1,7 @@
 package io.millrace.controller.metadata;
 
-import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -51,7 +51,9 @@ public record ClusterMetadata(
         MetadataQuorum quorum,
         SecurityMetadata security,
         int featureLevel,
-        MemberDecisions members, ClusterRole role, long appliedIndex) {
+        MemberDecisions members,
+        ClusterRole role,
+        long appliedIndex) {
 
     /**
      * The hard limit, regardless of the controller's settings. All replicas must agree on it, so it must never be
@@ -106,7 +108,8 @@ public record ClusterMetadata(
                 MetadataQuorum.UNKNOWN,
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
-                MemberDecisions.NONE, ClusterRole.INITIAL,
+                MemberDecisions.NONE,
+                ClusterRole.INITIAL,
                 appliedIndex);
     }
 
@@ -238,9 +241,9 @@ public record ClusterMetadata(
             return SecurityRules.apply(advanced, change);
         }
         if (command instanceof MetadataCommand.ChangeRole change) {
-return advanced.changeRole(change.role());
-}
-if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
+            return advanced.changeRole(change.role());
+        }
+        if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
             return advanced.upgradeFeatures(upgrade.level());
         }
         throw new IllegalStateException("Unhandled command: " + command);
@@ -484,7 +487,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
         if (wanted.version() <= role.version()) {
             return new Applied(this, new MetadataResult.Changed(wanted.equals(role) ? 1 : 0));
         }
-        return role.refusalOf(wanted).map(problem -> reject(new MetadataResult.Invalid(problem)))
+        return role.refusalOf(wanted)
+                .map(problem -> reject(new MetadataResult.Invalid(problem)))
                 .orElseGet(() -> new Applied(with(next -> next.role = wanted), new MetadataResult.Changed(1)));
     }
 
@@ -652,7 +656,7 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
         SecurityMetadata security = security();
         int featureLevel = featureLevel();
         MemberDecisions members = members();
-ClusterRole role = role();
+        ClusterRole role = role();
         long appliedIndex = appliedIndex();
 
         ClusterMetadata build() {
@@ -668,7 +672,9 @@ ClusterRole role = role();
                     quorum,
                     security,
                     featureLevel,
-                    members, role, appliedIndex);
+                    members,
+                    role,
+                    appliedIndex);
         }
     }
 }

@@ -1,6 +1,5 @@
 package io.millrace.controller.quorum;
 
-import io.millrace.protocol.standby.ClusterRole;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
@@ -29,6 +28,7 @@ import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.io.OutputStreamWriter;
@@ -73,7 +73,7 @@ public final class MetadataCodec {
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
             Map.entry("upgrade-features", MetadataCommand.UpgradeFeatures.class),
             Map.entry("change-role", MetadataCommand.ChangeRole.class),
-Map.entry("start-generation", MetadataCommand.StartGeneration.class),
+            Map.entry("start-generation", MetadataCommand.StartGeneration.class),
             Map.entry("down-members", MetadataCommand.DownMembers.class),
             Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
 
@@ -231,7 +231,7 @@ Map.entry("start-generation", MetadataCommand.StartGeneration.class),
             ObjectNode state = withoutVersion(readState(parser));
             state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
             state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
-state.putIfAbsent("role", JSON.valueToTree(ClusterRole.INITIAL));
+            state.putIfAbsent("role", JSON.valueToTree(ClusterRole.INITIAL));
             if (state.get("security") instanceof ObjectNode security) {
                 security.putIfAbsent("revoked", JSON.createArrayNode()); // omitted if it is empty
                 security.path("quotas").forEach(MetadataCodec::addAbsentLimits);

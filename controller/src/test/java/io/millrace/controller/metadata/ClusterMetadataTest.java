@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.Samples;
 import io.millrace.controller.SecuritySamples;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -94,6 +95,11 @@ class ClusterMetadataTest {
                         new MetadataCommand.ChangeSecurity(
                                 1, new UUID(0, 1), SecuritySamples.changes().get(0)),
                         new MetadataCommand.UpgradeFeatures(1, 1),
+                        new MetadataCommand.ChangeRole(
+                                1,
+                                ClusterRole.INITIAL
+                                        .next(ClusterRole.Kind.STANDBY, "copier")
+                                        .withPeer(new ClusterRole.Peer("east", "e:9092"))),
                         new MetadataCommand.BootstrapFeatureLevel(1, 2, broker(4)),
                         new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
     }
@@ -478,5 +484,22 @@ class ClusterMetadataTest {
         assertThatThrownBy(() -> metadata.skip(2)).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(() -> metadata.skip(4)).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(() -> metadata.apply(4, register(1, 2))).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void onlyOneProcessMakesEachVersionOfTheRole() {
+        ClusterRole first = ClusterRole.INITIAL
+                .next(ClusterRole.Kind.STANDBY, "copier")
+                .withPeer(new ClusterRole.Peer("east", "e:9092"));
+        ClusterRole rival = ClusterRole.INITIAL.next(first.kind(), "rival").withPeer(first.peer());
+        ClusterMetadata standby = apply(clusterWithOrders(), new MetadataCommand.ChangeRole(1, first));
+        Function<ClusterRole, MetadataResult> change =
+                role -> standby.apply(standby.appliedIndex() + 1, new MetadataCommand.ChangeRole(1, role))
+                        .result();
+
+        assertThat(change.apply(first)).as("a retry").isEqualTo(new MetadataResult.Changed(1));
+        assertThat(change.apply(rival)).isEqualTo(new MetadataResult.Changed(0));
+        assertThat(change.apply(first.next(ClusterRole.Kind.PRIMARY, "hasty")))
+                .isInstanceOf(MetadataResult.Invalid.class);
     }
 }

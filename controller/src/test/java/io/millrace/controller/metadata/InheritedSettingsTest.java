@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.model.Payload;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -45,6 +46,7 @@ class InheritedSettingsTest {
                 SecurityMetadata.EMPTY,
                 level,
                 MemberDecisions.NONE,
+                ClusterRole.INITIAL,
                 9);
     }
 

@@ -21,6 +21,7 @@ import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
@@ -94,6 +95,11 @@ class MetadataCodecTest {
             new MetadataCommand.SetRebalancing(5, true),
             new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))),
             new MetadataCommand.UpgradeFeatures(5, 2),
+            new MetadataCommand.ChangeRole(
+                    5,
+                    ClusterRole.INITIAL
+                            .next(ClusterRole.Kind.STANDBY, "copier")
+                            .withPeer(new ClusterRole.Peer("east", "e:9092"))),
             new MetadataCommand.StartGeneration(3, -7),
             new MetadataCommand.DownMembers(4, -7, List.of(8L, 9L)),
             new MetadataCommand.BootstrapFeatureLevel(1, 2, ofLevelOne(Samples.broker(1))));
@@ -336,5 +342,25 @@ class MetadataCodecTest {
                 b.capacity(),
                 new FeatureRange(1, 1),
                 List.of());
+    }
+
+    @Test
+    void aSnapshotHasTheRoleOnlyOnceItHasChanged() {
+        ClusterMetadata initial = ClusterMetadata.EMPTY
+                .apply(1, new MetadataCommand.ClaimController(0, 1, "west"))
+                .next();
+        ClusterMetadata standby = initial.apply(
+                        2,
+                        new MetadataCommand.ChangeRole(
+                                1,
+                                ClusterRole.INITIAL
+                                        .next(ClusterRole.Kind.STANDBY, "copier")
+                                        .withPeer(new ClusterRole.Peer("east", "e:9092"))))
+                .next();
+
+        assertThat(MetadataCodec.encodeState(initial).toByteArray()).asString().doesNotContain("role");
+        assertThat(MetadataCodec.decodeState(MetadataCodec.encodeState(standby)).role())
+                .isEqualTo(standby.role())
+                .isNotEqualTo(initial.role());
     }
 }

@@ -55,7 +55,7 @@ public enum EntryType {
             case 5 -> DIGEST;
             case 6 -> TIME;
             case 7 -> MANIFEST;
-case 8 -> SEAL;
+            case 8 -> SEAL;
             default -> throw new IllegalArgumentException("unknown entry type code " + code);
         };
     }

@@ -27,6 +27,7 @@ import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.routing.RequestRouter;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -77,6 +78,7 @@ class GroupsTopicCreationTest {
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
                 MemberDecisions.NONE,
+                ClusterRole.INITIAL,
                 1);
     }
 

@@ -87,9 +87,13 @@ public sealed interface ClusterError extends ApiError {
     record NotPrimary(String clusterId, String address) implements ClusterError {
         @Override
         public ErrorDescription describe() {
-            return error(Code.FAILED_PRECONDITION, ErrorReason.NOT_PRIMARY,
-                    "this cluster is read-only; connect to the primary, cluster " + clusterId + " at " + address)
-                    .with("primary_cluster_id", clusterId).with("primary_address", address);
+            return error(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.NOT_PRIMARY,
+                            "this cluster is read-only; connect to the primary, cluster " + clusterId + " at "
+                                    + address)
+                    .with("primary_cluster_id", clusterId)
+                    .with("primary_address", address);
         }
     }
 
@@ -97,8 +101,10 @@ public sealed interface ClusterError extends ApiError {
     record RoleChanged(long version) implements ClusterError {
         @Override
         public ErrorDescription describe() {
-            return error(Code.FAILED_PRECONDITION, ErrorReason.ROLE_CHANGED,
-                    "another copier or command has changed the role of the cluster; check 'millrace standby status'")
+            return error(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.ROLE_CHANGED,
+                            "another copier or command has changed the role of the cluster; check 'millrace standby status'")
                     .with("role_version", version);
         }
     }
@@ -115,7 +121,8 @@ public sealed interface ClusterError extends ApiError {
     @SerialName("broker-not-ready")
     record BrokerNotReady(List<String> missing) implements ClusterError {
         public static final BrokerNotReady STOPPING = new BrokerNotReady(List.of("it is shutting down"));
-        public static final BrokerNotReady ROLE_CHANGING = new BrokerNotReady(List.of("the role of the cluster is changing"));
+        public static final BrokerNotReady ROLE_CHANGING =
+                new BrokerNotReady(List.of("the role of the cluster is changing"));
 
         public BrokerNotReady {
             missing = List.copyOf(missing);

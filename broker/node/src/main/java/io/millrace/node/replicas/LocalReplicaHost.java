@@ -1,6 +1,5 @@
 package io.millrace.node.replicas;
 
-import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -36,6 +35,7 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.membership.Membership;
@@ -234,7 +234,10 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                     openQueue.onStarted(id);
                     return PartitionActor.create(
                             () -> spec(id, latest(topic)),
-                            () -> live.get().partition(), topic.hasInternalName() ? () -> ClusterRole.INITIAL : () -> view.current().role(),
+                            () -> live.get().partition(),
+                            topic.hasInternalName()
+                                    ? () -> ClusterRole.INITIAL
+                                    : () -> view.current().role(),
                             contextOf(topic, context),
                             observer);
                 });

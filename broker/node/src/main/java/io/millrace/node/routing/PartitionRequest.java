@@ -205,17 +205,19 @@ public sealed interface PartitionRequest {
     }
 
     /** Commits a seal, as in {@link PartitionCommand.SealPartition}. */
-record SealPartition(long roleVersion, long discardFrom, long skipTo) implements PartitionRequest {
-@Override
-public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
-return new PartitionCommand.SealPartition(requestId, roleVersion, discardFrom, skipTo, replyTo);
-}
+    record SealPartition(long roleVersion, long discardFrom, long skipTo) implements PartitionRequest {
+        @Override
+        public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
+            return new PartitionCommand.SealPartition(requestId, roleVersion, discardFrom, skipTo, replyTo);
+        }
 
-@Override
-public boolean isChange() { return true; }
-}
+        @Override
+        public boolean isChange() {
+            return true;
+        }
+    }
 
-/** Advances the log start offset, as in {@link PartitionCommand.DeleteRecords}. */
+    /** Advances the log start offset, as in {@link PartitionCommand.DeleteRecords}. */
     record DeleteRecords(long offset) implements PartitionRequest {
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {

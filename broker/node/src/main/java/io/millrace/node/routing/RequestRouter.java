@@ -1,6 +1,5 @@
 package io.millrace.node.routing;
 
-import io.millrace.node.error.ClusterError;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -10,6 +9,7 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.PartitionError;
 import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -263,9 +263,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                     request,
                     new PartitionError.RemoteStorageUnavailable(target.topic(), target.partition(), failed.problem()));
         } else if (reply instanceof PartitionReply.Fenced) {
-// The API has admitted the request, so one of the two brokers is about to learn of a new role.
-fail(request, ClusterError.BrokerNotReady.ROLE_CHANGING);
-} else if (reply instanceof PartitionReply.DiskFull) {
+            // The API has admitted the request, so one of the two brokers is about to learn of a new role.
+            fail(request, ClusterError.BrokerNotReady.ROLE_CHANGING);
+        } else if (reply instanceof PartitionReply.DiskFull) {
             fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));
         } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {
             fail(

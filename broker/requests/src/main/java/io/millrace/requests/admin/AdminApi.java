@@ -149,7 +149,7 @@ public final class AdminApi {
     public CompletionStage<RestoreTopicResponse> restoreTopic(RestoreTopicRequest request, RequestContext context) {
         return access.asSuperUser(context, "restore-topic", AuditDetails.of(request), () -> {
             var unused = topics.metadata(); // Fails until the cluster id is known.
-access.requireWritable(context);
+            access.requireWritable(context);
             refuseRestoreSource(request.getSettingsMap());
             return tiering.findRestoreSource(request.getSourceUrl(), request.getSourceTopic())
                     .thenCompose(source -> {
@@ -340,7 +340,7 @@ access.requireWritable(context);
 
     private ControllerClient controllerFor(RequestContext context, String topic, Operation... operations) {
         access.requireWritable(context);
-return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
+        return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
     }
 
     private CompletionStage<AlterTopicResponse> alter(

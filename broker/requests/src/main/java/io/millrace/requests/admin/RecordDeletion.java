@@ -48,7 +48,7 @@ public final class RecordDeletion {
 
     private CompletionStage<DeleteRecordsResponse> delete(DeleteRecordsRequest request, RequestContext context) {
         access.requireWritable(context);
-if (TopicName.isInternal(request.getTopic())) {
+        if (TopicName.isInternal(request.getTopic())) {
             throw new RequestError.InvalidRequest("topic", "records cannot be deleted from internal topics")
                     .asException();
         }

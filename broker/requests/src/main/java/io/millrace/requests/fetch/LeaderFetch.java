@@ -1,6 +1,5 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.common.dispatch.Tenant;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -14,6 +13,7 @@ import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatch;
@@ -357,7 +357,8 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             return fetched(LogSlice.EMPTY, at);
         }
         LogSlice slice = LogSlice.from(leader.log().readCached(offset, at.commitIndex(), maxBytes), offset, maxBytes);
-        if (slice.recordCount(0) == 0 || CommittedBatches.hasDiscarded(slice, leader.seal())
+        if (slice.recordCount(0) == 0
+                || CommittedBatches.hasDiscarded(slice, leader.seal())
                 || offset < Math.max(leader.log().compactedEndOffset(), leader.restoredEndOffset())) {
             return null;
         } else if (mode.readCommitted()

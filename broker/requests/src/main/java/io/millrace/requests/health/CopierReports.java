@@ -2,9 +2,10 @@ package io.millrace.requests.health;
 
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
+import java.util.Optional;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import java.util.Optional;
+
 /** The latest report that a standby's copier has sent to this broker. It exists only in memory. Thread-safe. */
 public final class CopierReports {
     private final LongSupplier monotonicMillis;

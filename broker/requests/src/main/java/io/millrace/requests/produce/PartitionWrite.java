@@ -91,8 +91,8 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
             access.require(caller, Operation.ALTER, topic);
             // An import bypasses the topic's settings. A future timestamp, for example, stops its retention.
             access.require(caller, Operation.ALTER_CONFIGS, topic);
-}
-access.requireWritable(caller);
+        }
+        access.requireWritable(caller);
     }
 
     private CompletionStage<ProduceResponse> throttle() {
@@ -135,7 +135,12 @@ access.requireWritable(caller);
                 records.getPreserveOffsets() && services.access().isSuperUser(context.caller());
         return services.schemas().run(context.owner(), () -> ThrottledWrite.heapBytes(records), rules -> {
             var options = new ProduceValidator.Options(
-                    isKafka, transaction.isPresent(), trustedImport, context.caller().roleVersion(), request.work::addAndGet, rules);
+                    isKafka,
+                    transaction.isPresent(),
+                    trustedImport,
+                    context.caller().roleVersion(),
+                    request.work::addAndGet,
+                    rules);
             try {
                 return services.validator().validate(records, options);
             } finally {

@@ -123,7 +123,8 @@ public final class ProduceValidator {
     record Options(
             boolean kafkaClient,
             boolean transactional,
-            boolean trustedImport, long roleVersion,
+            boolean trustedImport,
+            long roleVersion,
             IntConsumer onDecompressed,
             SchemaRules schemas) {}
 
@@ -135,7 +136,8 @@ public final class ProduceValidator {
     ValidatedProduce validate(ProduceRequest request) {
         return validate(
                 request,
-                new Options(false, request.hasTransaction(), false, 0, bytes -> {}, new SchemaRules(SchemaLookup.none())));
+                new Options(
+                        false, request.hasTransaction(), false, 0, bytes -> {}, new SchemaRules(SchemaLookup.none())));
     }
 
     ValidatedProduce validate(ProduceRequest request, Options options) {
@@ -293,7 +295,8 @@ public final class ProduceValidator {
         Bytes bytes = ByteStrings.takeOwnership(request.getRecordBatches());
         if (bytes.size() > requestBytesMax) {
             throw new RecordError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
-        } else if (settings.deduplication().isPresent() && options.roleVersion() == 0) { throw new RequestError.InvalidRequest("preserve_offsets", "needs a topic without deduplication")
+        } else if (settings.deduplication().isPresent() && options.roleVersion() == 0) {
+            throw new RequestError.InvalidRequest("preserve_offsets", "needs a topic without deduplication")
                     .asException();
         }
         try {
@@ -303,7 +306,13 @@ public final class ProduceValidator {
                     settings,
                     target,
                     new PartitionRequest.Produce(
-                            payload, recordCount, Payload.EMPTY, options.roleVersion(), false, true, SequencePolicy.STRICT),
+                            payload,
+                            recordCount,
+                            Payload.EMPTY,
+                            options.roleVersion(),
+                            false,
+                            true,
+                            SequencePolicy.STRICT),
                     new ValidationResults(),
                     false,
                     Optional.empty());

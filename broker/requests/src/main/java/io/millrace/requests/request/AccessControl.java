@@ -1,6 +1,5 @@
 package io.millrace.requests.request;
 
-import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.controller.api.Grant;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
@@ -13,6 +12,7 @@ import io.millrace.node.security.audit.AuditLog;
 import io.millrace.node.security.authorization.AclAuthorizer;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.ErrorReason;
 import java.net.InetSocketAddress;
 import java.util.LinkedHashMap;
@@ -36,8 +36,8 @@ public final class AccessControl {
 
     private final Supplier<ClusterRole> role;
 
-public AccessControl(Authorizer authorizer, AuditLog audit, Supplier<ClusterRole> role) {
-this.role = role;
+    public AccessControl(Authorizer authorizer, AuditLog audit, Supplier<ClusterRole> role) {
+        this.role = role;
         this.authorizer = authorizer;
         this.audit = audit;
     }
@@ -104,7 +104,8 @@ this.role = role;
         if (!current.admits(caller.roleVersion())) {
             ApiError error = current.kind() == ClusterRole.Kind.PROMOTING || caller.roleVersion() != 0
                     ? ClusterError.BrokerNotReady.ROLE_CHANGING
-                    : new ClusterError.NotPrimary(current.peer().clusterId(), current.peer().address());
+                    : new ClusterError.NotPrimary(
+                            current.peer().clusterId(), current.peer().address());
             throw error.asException();
         }
     }
@@ -201,18 +202,18 @@ this.role = role;
     public <T> CompletionStage<T> asSuperUser(
             RequestContext caller, String action, Map<String, ?> details, Supplier<? extends CompletionStage<T>> work) {
         requireSuperUser(caller);
-return audited(caller, Resource.CLUSTER, action, details, work);
-}
+        return audited(caller, Resource.CLUSTER, action, details, work);
+    }
 
-/** Like {@link #asSuperUser}, but audits only a denial. */
-public void requireSuperUser(RequestContext caller) {
-caller.session().checkValid();
-if (!isSuperUser(caller)) {
-throw deny(caller, Operation.ALL, Resource.CLUSTER).asException();
-}
-}
+    /** Like {@link #asSuperUser}, but audits only a denial. */
+    public void requireSuperUser(RequestContext caller) {
+        caller.session().checkValid();
+        if (!isSuperUser(caller)) {
+            throw deny(caller, Operation.ALL, Resource.CLUSTER).asException();
+        }
+    }
 
-public boolean isSuperUser(RequestContext caller) {
+    public boolean isSuperUser(RequestContext caller) {
         return authorizer.isSuperUser(caller.principal());
     }
 

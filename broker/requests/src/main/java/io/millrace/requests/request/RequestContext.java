@@ -14,7 +14,8 @@ import java.util.OptionalLong;
  * @param clientId the unescaped id from a Kafka request's header, or empty; the client chooses it freely
  * @param roleVersion the version of the cluster's role that a standby's copier claims to hold, or 0
  */
-public record RequestContext(Session session, ConnectionId connection, OptionalLong timeoutMillis, String clientId, long roleVersion) {
+public record RequestContext(
+        Session session, ConnectionId connection, OptionalLong timeoutMillis, String clientId, long roleVersion) {
 
     /** Returns the context of an unauthenticated caller without a deadline. */
     public static RequestContext anonymous(ConnectionId connection) {
@@ -55,6 +56,6 @@ public record RequestContext(Session session, ConnectionId connection, OptionalL
     }
 
     public RequestContext withRoleVersion(long version) {
-return new RequestContext(session, connection, timeoutMillis, clientId, version);
-}
+        return new RequestContext(session, connection, timeoutMillis, clientId, version);
+    }
 }

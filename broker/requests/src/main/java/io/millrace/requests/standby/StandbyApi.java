@@ -1,37 +1,38 @@
 package io.millrace.requests.standby;
 
-import io.millrace.requests.request.AccessControl;
-import io.millrace.node.error.ClusterError;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.protocol.standby.ClusterRole;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.cluster.controller.MetadataReader;
+import io.millrace.node.error.ClusterError;
+import io.millrace.node.error.RequestError;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.node.routing.PartitionRequest;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.protobuf.StandbyConversions;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.CopierProgress;
-import io.millrace.requests.health.CopierReports;
 import io.millrace.protocol.v1.DescribeStandbyRequest;
 import io.millrace.protocol.v1.DescribeStandbyResponse;
-import java.time.Duration;
-import io.millrace.controller.metadata.FeatureRange;
-import java.util.Map;
-import io.millrace.node.cluster.controller.MetadataReader;
-import io.millrace.protocol.security.Operation;
-import io.millrace.node.capacity.Owner;
-import io.millrace.node.routing.PartitionGateway;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.node.routing.PartitionRequest;
 import io.millrace.protocol.v1.ReportProgressResponse;
-import io.millrace.requests.request.RequestContext;
-import io.millrace.node.error.RequestError;
-import io.millrace.requests.request.RequestTimeouts;
-import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.SealPartitionsRequest;
 import io.millrace.protocol.v1.SealPartitionsResponse;
-import io.millrace.protocol.protobuf.StandbyConversions;
 import io.millrace.protocol.v1.StandbyRole;
-import java.util.function.Supplier;
+import io.millrace.requests.health.CopierReports;
 import io.millrace.requests.metadata.TopicLookup;
-import io.millrace.protocol.TopicName;
+import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.request.RequestContext;
+import io.millrace.requests.request.RequestTimeouts;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
 /** The operations of {@code standby.proto}, which also lists their errors. Thread-safe. */
 public final class StandbyApi {
     private static final int SEALS_MAX = 256;
@@ -44,8 +45,14 @@ public final class StandbyApi {
     private final CopierReports reports;
     private final RequestTimeouts timeouts;
 
-    public StandbyApi(AccessControl access, TopicLookup topics, MetadataReader reader, ControllerClient controller,
-            PartitionGateway gateway, CopierReports reports, RequestTimeouts timeouts) {
+    public StandbyApi(
+            AccessControl access,
+            TopicLookup topics,
+            MetadataReader reader,
+            ControllerClient controller,
+            PartitionGateway gateway,
+            CopierReports reports,
+            RequestTimeouts timeouts) {
         this.access = access;
         this.topics = topics;
         this.reader = reader;
@@ -56,7 +63,8 @@ public final class StandbyApi {
     }
 
     /** Requires {@code DESCRIBE} on the cluster. Only a super user gets the report's partitions and problems. */
-    public CompletionStage<DescribeStandbyResponse> describeStandby(DescribeStandbyRequest request, RequestContext caller) {
+    public CompletionStage<DescribeStandbyResponse> describeStandby(
+            DescribeStandbyRequest request, RequestContext caller) {
         access.require(caller, Operation.DESCRIBE, Resource.CLUSTER);
         if (request.getIncludeTopics()) {
             access.requireSuperUser(caller); // A switch must not rely on a partial list.
@@ -68,17 +76,23 @@ public final class StandbyApi {
                 : CompletableFuture.completedFuture(describe(local, request, caller));
     }
 
-    private DescribeStandbyResponse describe(ClusterMetadata metadata, DescribeStandbyRequest request, RequestContext caller) {
-        var response = DescribeStandbyResponse.newBuilder().setClusterId(metadata.clusterId().orElse(""))
-                .setRole(StandbyConversions.toProto(metadata.role())).setReportAgeMillis(reports.ageMillis())
+    private DescribeStandbyResponse describe(
+            ClusterMetadata metadata, DescribeStandbyRequest request, RequestContext caller) {
+        var response = DescribeStandbyResponse.newBuilder()
+                .setClusterId(metadata.clusterId().orElse(""))
+                .setRole(StandbyConversions.toProto(metadata.role()))
+                .setReportAgeMillis(reports.ageMillis())
                 .setMetadataIndex(metadata.appliedIndex());
         reports.latest(metadata.role()).map(StandbyConversions::toProto).ifPresent(response::setProgress);
         if (response.hasProgress() && !access.isSuperUser(caller)) {
             response.getProgressBuilder().clearPartitions().clearProblems();
         }
         if (request.getIncludeTopics()) {
-            metadata.topics().values().stream().filter(topic -> !topic.hasInternalName())
-                    .forEach(topic -> response.addTopicsBuilder().setName(topic.name()).setUuid(topic.uuid().toString())
+            metadata.topics().values().stream()
+                    .filter(topic -> !topic.hasInternalName())
+                    .forEach(topic -> response.addTopicsBuilder()
+                            .setName(topic.name())
+                            .setUuid(topic.uuid().toString())
                             .setPartitions(topic.partitionCount()));
         }
         return response.build();
@@ -86,23 +100,38 @@ public final class StandbyApi {
 
     /** Completes when the new role is committed. Requires a super user. */
     public CompletionStage<StandbyRole> changeRole(StandbyRole request, RequestContext caller) {
-        var details = Map.of("role", request.getKind().name(), "epoch", request.getEpoch(), "version", request.getVersion(),
-                "peer", request.getPeerClusterId(), "offsetGap", request.getOffsetGap());
+        var details = Map.of(
+                "role",
+                request.getKind().name(),
+                "epoch",
+                request.getEpoch(),
+                "version",
+                request.getVersion(),
+                "peer",
+                request.getPeerClusterId(),
+                "offsetGap",
+                request.getOffsetGap());
         return access.asSuperUser(caller, "change-role", details, () -> {
             requireFeatureLevel();
             ClusterRole next = parse(() -> StandbyConversions.fromProto(request));
             long millis = timeouts.timeoutMillis(caller);
-            return controller.with(access.grant(caller, Resource.CLUSTER, Operation.ALTER)).changeRole(next, Duration.ofMillis(millis)).thenApply(changed -> {
-                if (!changed) {
-                    throw new ClusterError.RoleChanged(topics.metadata().role().version()).asException();
-                }
-                return request;
-            });
+            return controller
+                    .with(access.grant(caller, Resource.CLUSTER, Operation.ALTER))
+                    .changeRole(next, Duration.ofMillis(millis))
+                    .thenApply(changed -> {
+                        if (!changed) {
+                            throw new ClusterError.RoleChanged(
+                                            topics.metadata().role().version())
+                                    .asException();
+                        }
+                        return request;
+                    });
         });
     }
 
     /** Completes when all seals are committed. Requires a super user. */
-    public CompletionStage<SealPartitionsResponse> sealPartitions(SealPartitionsRequest request, RequestContext caller) {
+    public CompletionStage<SealPartitionsResponse> sealPartitions(
+            SealPartitionsRequest request, RequestContext caller) {
         var details = Map.of("version", request.getRoleVersion(), "partitions", request.getPartitionsCount());
         return access.asSuperUser(caller, "seal-partitions", details, () -> {
             ClusterRole role = access.requireRoleVersion(caller, request.getRoleVersion());
@@ -112,10 +141,13 @@ public final class StandbyApi {
             long deadline = gateway.nowMillis() + timeouts.timeoutMillis(caller);
             var response = CompletableFuture.completedFuture(SealPartitionsResponse.newBuilder());
             for (SealPartitionsRequest.Target target : request.getPartitionsList()) {
-                var seal = new PartitionRequest.SealPartition(role.version(), target.getDiscardFrom(), target.getSkipTo());
+                var seal =
+                        new PartitionRequest.SealPartition(role.version(), target.getDiscardFrom(), target.getSkipTo());
                 var partition = topics.partition(topics.topic(target.getTopic()), target.getPartition());
-                var reply = gateway.as(Owner.NONE).send(partition, seal, deadline).response();
-                response = response.thenCombine(reply, (all, one) -> all.addPartitions(bounds((PartitionReply.Offsets) one)));
+                var reply =
+                        gateway.as(Owner.NONE).send(partition, seal, deadline).response();
+                response = response.thenCombine(
+                        reply, (all, one) -> all.addPartitions(bounds((PartitionReply.Offsets) one)));
             }
             return response.thenApply(SealPartitionsResponse.Builder::build);
         });
@@ -126,13 +158,17 @@ public final class StandbyApi {
         check(target.getSkipTo() >= 0 && target.getDiscardFrom() >= 0, "must not have negative offsets");
         if (kind != ClusterRole.Kind.FAILING_BACK) {
             check(target.getDiscardFrom() >= target.getSkipTo(), "can discard records only during a failback");
-            check(target.getSkipTo() == 0 || kind == ClusterRole.Kind.PROMOTING, "can skip offsets only during a switch");
+            check(
+                    target.getSkipTo() == 0 || kind == ClusterRole.Kind.PROMOTING,
+                    "can skip offsets only during a switch");
         }
     }
 
     private static SealPartitionsResponse.Bounds.Builder bounds(PartitionReply.Offsets offsets) {
-        return SealPartitionsResponse.Bounds.newBuilder().setStart(offsets.logStartOffset())
-                .setLastStable(offsets.lastStableOffset()).setHighWatermark(offsets.highWatermark());
+        return SealPartitionsResponse.Bounds.newBuilder()
+                .setStart(offsets.logStartOffset())
+                .setLastStable(offsets.lastStableOffset())
+                .setHighWatermark(offsets.highWatermark());
     }
 
     /** Requires a super user. It arrives every second, so it is not audited. */
@@ -145,7 +181,9 @@ public final class StandbyApi {
     private void requireFeatureLevel() {
         int level = topics.metadata().featureLevel();
         if (level < FeatureRange.STANDBY) {
-            throw new RequestError.InvalidRequest("request", FeatureRange.needsLevel("a standby or its primary", FeatureRange.STANDBY, level)).asException();
+            throw new RequestError.InvalidRequest(
+                            "request", FeatureRange.needsLevel("a standby or its primary", FeatureRange.STANDBY, level))
+                    .asException();
         }
     }
 
@@ -153,7 +191,8 @@ public final class StandbyApi {
         try {
             return conversion.get();
         } catch (IllegalArgumentException e) {
-            throw new RequestError.InvalidRequest("request", "has an unknown role or an invalid partition").asException();
+            throw new RequestError.InvalidRequest("request", "has an unknown role or an invalid partition")
+                    .asException();
         }
     }
 

@@ -1,6 +1,5 @@
 package io.millrace.requests.admin;
 
-import io.millrace.protocol.standby.ClusterRole;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,6 +13,7 @@ import io.millrace.node.security.audit.AuditLog;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.RequestContext;
@@ -41,7 +41,9 @@ class TopicAutoCreatorTest {
     };
 
     private final TopicAutoCreator creator = new TopicAutoCreator(
-            new AccessControl(authorizer, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL), () -> enabled, (topic, context) -> {
+            new AccessControl(authorizer, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL),
+            () -> enabled,
+            (topic, context) -> {
                 requests.add(new CompletableFuture<>());
                 return requests.get(requests.size() - 1);
             });

@@ -1,6 +1,5 @@
 package io.millrace.requests.fetch;
 
-import io.millrace.protocol.standby.ClusterRole;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -27,6 +26,7 @@ import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchPartition;
 import io.millrace.protocol.v1.FetchRequest;

@@ -28,6 +28,7 @@ import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.ProposalCounters;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.transport.PeerId;
@@ -156,6 +157,7 @@ class HealthCheckTest {
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
                 MemberDecisions.NONE,
+                ClusterRole.INITIAL,
                 100);
     }
 

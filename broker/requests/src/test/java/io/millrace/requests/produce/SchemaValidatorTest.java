@@ -52,7 +52,8 @@ class SchemaValidatorTest {
                         Owner.NONE,
                         () -> 0,
                         rules -> validator.validate(
-                                request.build(), new ProduceValidator.Options(false, false, false, 0, bytes -> {}, rules)))
+                                request.build(),
+                                new ProduceValidator.Options(false, false, false, 0, bytes -> {}, rules)))
                 .join();
 
         assertThat(validated.messages().results(0, List.of()))

@@ -1,13 +1,14 @@
 package io.millrace.client.admin;
 
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import io.millrace.protocol.TopicPartition;
 import java.util.UUID;
+
 /**
  * The role of a cluster, and the steps behind {@code millrace standby}. Only {@link #status} is meant for applications.
  * The others need a super user, and can lose records unless they are used as that command does. Thread-safe. All
@@ -24,8 +25,13 @@ public interface StandbyAdmin {
      * @param topics all topics except internal ones; only {@link StandbyAdmin#describe} lists them
      * @param metadataIndex a number that grows with every change of topics, users, ACLs or quotas
      */
-    record Status(String clusterId, ClusterRole role, Optional<CopierReport> copier, Duration reportAge,
-            List<TopicIdentity> topics, long metadataIndex) {}
+    record Status(
+            String clusterId,
+            ClusterRole role,
+            Optional<CopierReport> copier,
+            Duration reportAge,
+            List<TopicIdentity> topics,
+            long metadataIndex) {}
 
     /**
      * A topic.

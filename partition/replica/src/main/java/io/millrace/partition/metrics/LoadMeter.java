@@ -23,7 +23,7 @@ public final class LoadMeter {
     private final PublishedOffsets offsets = new PublishedOffsets();
     private volatile @Nullable ReplicaLog log;
     private volatile long restoredEndOffset;
-private volatile Seal seal = Seal.NONE;
+    private volatile Seal seal = Seal.NONE;
     private final AtomicLong uploadedEndOffset = new AtomicLong(-1);
     private final RemoteReadFailures remoteFailures = new RemoteReadFailures(System::nanoTime);
 
@@ -133,7 +133,11 @@ private volatile Seal seal = Seal.NONE;
     }
 
     /** Returns the committed seal. */
-public Seal seal() { return seal; }
+    public Seal seal() {
+        return seal;
+    }
 
-public void setSeal(Seal committed) { seal = committed; }
+    public void setSeal(Seal committed) {
+        seal = committed;
+    }
 }

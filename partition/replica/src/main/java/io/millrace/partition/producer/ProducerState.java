@@ -1,15 +1,15 @@
 package io.millrace.partition.producer;
 
-import java.util.NavigableMap;
-import java.util.TreeMap;
 import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,7 +59,7 @@ public final class ProducerState {
 
         record SealUpdate(long index, Seal seal) implements LogUpdate {}
 
-record TimeUpdate(long index, LogTime time) implements LogUpdate {}
+        record TimeUpdate(long index, LogTime time) implements LogUpdate {}
 
         record DigestUpdate(long index, long term, Digest digest) implements LogUpdate {
             /**
@@ -95,8 +95,8 @@ record TimeUpdate(long index, LogTime time) implements LogUpdate {}
     /** The first byte of the manifest pointer. */
     private static final byte MANIFEST_MARKER = 19;
 
-/** The first byte of the seal. */
-private static final byte SEAL_MARKER = 20;
+    /** The first byte of the seal. */
+    private static final byte SEAL_MARKER = 20;
 
     private static final int LOG_START_BYTES = 1 + Long.BYTES;
 
@@ -114,8 +114,8 @@ private static final byte SEAL_MARKER = 20;
 
     private long committed;
 
-private final NavigableMap<Long, Seal> uncommittedSeals = new TreeMap<>();
-private Seal seal = Seal.NONE;
+    private final NavigableMap<Long, Seal> uncommittedSeals = new TreeMap<>();
+    private Seal seal = Seal.NONE;
 
     /** @param bounds the content deduplication limits, or empty if it is off */
     public ProducerState(Optional<DedupBounds> bounds) {
@@ -255,8 +255,8 @@ private Seal seal = Seal.NONE;
         } else if (update instanceof LogUpdate.LogStartUpdate start) {
             logStart.onAppended(start.index(), start.offset());
         } else if (update instanceof LogUpdate.SealUpdate sealed) {
-uncommittedSeals.put(sealed.index(), sealed.seal());
-} else if (update instanceof LogUpdate.ManifestUpdate manifest) {
+            uncommittedSeals.put(sealed.index(), sealed.seal());
+        } else if (update instanceof LogUpdate.ManifestUpdate manifest) {
             logStart.onManifestAppended(manifest.index(), manifest.pointer());
         } else {
             throw new IllegalStateException("Unhandled update: " + update);
@@ -294,7 +294,7 @@ uncommittedSeals.put(sealed.index(), sealed.seal());
     /** Rolls back the entries from {@code fromIndex} on. */
     public void onTruncated(long fromIndex) {
         logStart.onTruncated(fromIndex);
-uncommittedSeals.tailMap(fromIndex, true).clear();
+        uncommittedSeals.tailMap(fromIndex, true).clear();
         producers.onTruncated(fromIndex);
         transactions.onTruncated(fromIndex);
         if (window != null) {
@@ -312,9 +312,9 @@ uncommittedSeals.tailMap(fromIndex, true).clear();
     public void onCommitted(long index) {
         committed = Math.max(committed, index);
         logStart.onCommitted(index);
-while (!uncommittedSeals.isEmpty() && uncommittedSeals.firstKey() <= index) {
-seal = uncommittedSeals.pollFirstEntry().getValue();
-}
+        while (!uncommittedSeals.isEmpty() && uncommittedSeals.firstKey() <= index) {
+            seal = uncommittedSeals.pollFirstEntry().getValue();
+        }
         producers.onCommitted(index);
         transactions.onCommitted(index);
         transactions.removeAbortedBefore(logStartOffset());
@@ -350,12 +350,16 @@ seal = uncommittedSeals.pollFirstEntry().getValue();
     }
 
     /** Returns the committed seal. */
-public Seal seal() { return seal; }
+    public Seal seal() {
+        return seal;
+    }
 
-/** Returns whether a producer has an open transaction after everything appended and proposed so far. */
-public boolean hasOpenTransaction(long producerId) { return transactions.latestOf(producerId).isOpen(); }
+    /** Returns whether a producer has an open transaction after everything appended and proposed so far. */
+    public boolean hasOpenTransaction(long producerId) {
+        return transactions.latestOf(producerId).isOpen();
+    }
 
-/** Returns the committed log start offset. */
+    /** Returns the committed log start offset. */
     public long logStartOffset() {
         return logStart.committed();
     }
@@ -397,7 +401,7 @@ public boolean hasOpenTransaction(long producerId) { return transactions.latestO
         ProducerState copy =
                 new ProducerState(producers.committedCopy(), window == null ? null : window.committedCopy());
         copy.committed = committed;
-copy.seal = seal;
+        copy.seal = seal;
         copy.transactions.copyCommitted(transactions);
         copy.advanceLogStartOffset(logStartOffset());
         copy.advanceManifest(manifest());
@@ -432,7 +436,8 @@ copy.seal = seal;
         int transactionBytes = transactions.isEmpty() ? 0 : 1 + transactions.sizeInBytes();
         ManifestPointer manifest = manifest();
         int sealBytes = seal.equals(Seal.NONE) ? 0 : 1 + seal.sizeInBytes();
-ByteWriter to = new ByteWriter(logStartBytes + encodedBytes(manifest) + sealBytes + transactionBytes + producerBytes.length);
+        ByteWriter to = new ByteWriter(
+                logStartBytes + encodedBytes(manifest) + sealBytes + transactionBytes + producerBytes.length);
         if (logStartBytes > 0) {
             to.put(LOG_START_MARKER, 1);
             to.put(logStartOffset(), Long.BYTES);
@@ -444,10 +449,10 @@ ByteWriter to = new ByteWriter(logStartBytes + encodedBytes(manifest) + sealByte
             to.put(pointer);
         }
         if (sealBytes > 0) {
-to.put(SEAL_MARKER, 1);
-to.put(seal.toBytes());
-}
-if (transactionBytes > 0) {
+            to.put(SEAL_MARKER, 1);
+            to.put(seal.toBytes());
+        }
+        if (transactionBytes > 0) {
             to.put(TRANSACTIONS_MARKER, 1);
             transactions.writeTo(to);
         }
@@ -497,11 +502,11 @@ if (transactionBytes > 0) {
         ManifestPointer manifest = manifestIn(bytes);
         int position = (logStartOffset == 0 ? 0 : LOG_START_BYTES) + encodedBytes(manifest);
         Seal storedSeal = Seal.NONE;
-if (position < bytes.length && bytes[position] == SEAL_MARKER) {
-storedSeal = Seal.fromBytes(bytes, position + 1);
-position += 1 + storedSeal.sizeInBytes();
-}
-TransactionIndex stored = new TransactionIndex();
+        if (position < bytes.length && bytes[position] == SEAL_MARKER) {
+            storedSeal = Seal.fromBytes(bytes, position + 1);
+            position += 1 + storedSeal.sizeInBytes();
+        }
+        TransactionIndex stored = new TransactionIndex();
         if (position < bytes.length && bytes[position] == TRANSACTIONS_MARKER) {
             ByteReader from = new ByteReader("transaction index", bytes);
             from.bytes(position + 1);
@@ -513,7 +518,7 @@ TransactionIndex stored = new TransactionIndex();
         state.transactions.copyCommitted(stored);
         state.advanceLogStartOffset(logStartOffset);
         state.advanceManifest(manifest);
-state.seal = storedSeal;
+        state.seal = storedSeal;
         return state;
     }
 

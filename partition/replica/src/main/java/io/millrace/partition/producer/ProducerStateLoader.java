@@ -72,9 +72,11 @@ public final class ProducerStateLoader {
     }
 
     /** Returns the seal as of the committed entries that have been replayed. */
-public Seal seal() { return state.seal(); }
+    public Seal seal() {
+        return state.seal();
+    }
 
-/** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
+    /** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
     public @Nullable ManifestPointer manifest() {
         return state.manifest();
     }

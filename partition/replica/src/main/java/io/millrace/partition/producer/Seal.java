@@ -1,11 +1,12 @@
 package io.millrace.partition.producer;
 
-import java.util.ArrayList;
-import io.millrace.protocol.standby.ClusterRole;
-import java.util.List;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.stream.Stream;
+
 /**
  * What the switches between clusters have decided about a partition (decision 078). Each entry has the whole value:
  *
@@ -36,8 +37,13 @@ public record Seal(long sequence, long roleVersion, List<Range> discarded) {
 
     /** Returns the next seal, without empty ranges and those below the log start offset. */
     public Seal next(long version, Range added, long logStartOffset) {
-        return new Seal(sequence + 1, version, Stream.concat(discarded.stream(), Stream.of(added))
-                .filter(range -> range.until > Math.max(range.from, logStartOffset)).distinct().toList());
+        return new Seal(
+                sequence + 1,
+                version,
+                Stream.concat(discarded.stream(), Stream.of(added))
+                        .filter(range -> range.until > Math.max(range.from, logStartOffset))
+                        .distinct()
+                        .toList());
     }
 
     /** Returns whether any offset from {@code from} up to the exclusive {@code until} is discarded. */

@@ -1,6 +1,5 @@
 package io.millrace.partition.replica;
 
-import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -40,6 +39,7 @@ import io.millrace.partition.replica.recovery.ProducerStateManager;
 import io.millrace.partition.replica.remote.TieringCheck;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.LogClosedException;
 import io.millrace.raft.log.LogCorruption;
@@ -120,22 +120,24 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
      */
     public static Behavior<ReplicaMessage> create(
             Supplier<ReplicaSpec> spec,
-            Supplier<PartitionSettings> settings, Supplier<ClusterRole> clusterRole,
+            Supplier<PartitionSettings> settings,
+            Supplier<ClusterRole> clusterRole,
             ReplicaContext context,
             ActorRef<LeaderObserved> observer) {
         ReplicaId id = spec.get().id();
         return ReplicaSupervisor.create(
                 context.monotonicMillis(),
                 () -> context.disk().delete(id),
-                supervision -> Behaviors.setup(actor -> Behaviors.withTimers(
-                        timers -> new PartitionActor(actor, timers, spec, settings, clusterRole, supervision, context, observer))));
+                supervision -> Behaviors.setup(actor -> Behaviors.withTimers(timers -> new PartitionActor(
+                        actor, timers, spec, settings, clusterRole, supervision, context, observer))));
     }
 
     private PartitionActor(
             ActorContext<ReplicaMessage> actor,
             TimerScheduler<ReplicaMessage> timers,
             Supplier<ReplicaSpec> latestSpec,
-            Supplier<PartitionSettings> latestSettings, Supplier<ClusterRole> clusterRole,
+            Supplier<PartitionSettings> latestSettings,
+            Supplier<ClusterRole> clusterRole,
             ReplicaSupervisor.InstanceContext supervision,
             ReplicaContext context,
             ActorRef<LeaderObserved> observer) {
@@ -167,8 +169,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 context.wallClockMillis());
 
         this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
-        this.writes =
-                new WriteHandler(state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
+        this.writes = new WriteHandler(
+                state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
         this.reads = new ReadHandler(
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
@@ -246,7 +248,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(PartitionCommand.ProduceInTerm.class, handle(writes::write))
                 .onMessage(PartitionCommand.DescribeProducers.class, handle(writes::describeProducers))
                 .onMessage(PartitionCommand.SealPartition.class, handle(writes::seal))
-.onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
+                .onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
                 .onMessage(PartitionCommand.DeleteRecordsBefore.class, handle(retention::truncateBefore))
                 .onMessage(PartitionCommand.DeleteRecords.class, handle(retention::deleteRecords))
                 .onMessage(Fetch.class, handle(reads::read))

@@ -184,8 +184,8 @@ final class RaftEventHandler {
         retention.onCommitted();
         tiering.onCommitted();
         serveIfReady();
-writes.completeSeals();
-writes.propose();
+        writes.completeSeals();
+        writes.propose();
         reads.onCommitted();
         leadership.reportOffsets();
         reassignment.reportIfComplete();

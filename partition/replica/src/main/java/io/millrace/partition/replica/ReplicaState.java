@@ -1,11 +1,11 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.producer.Seal;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.FutureTimestamps;
@@ -150,9 +150,11 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     }
 
     @Override
-public Seal seal() { return load.seal(); }
+    public Seal seal() {
+        return load.seal();
+    }
 
-LoadMeter load() {
+    LoadMeter load() {
         return load;
     }
 

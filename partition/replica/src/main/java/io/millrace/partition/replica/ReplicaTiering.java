@@ -1,6 +1,5 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.producer.Seal;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
@@ -8,6 +7,7 @@ import io.millrace.common.net.RateLimitedLog;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.producer.ManifestPointer;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.replica.api.RemoteStatus;
 import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.partition.replica.produce.WriteHandler;
@@ -195,9 +195,11 @@ final class ReplicaTiering {
         AbortedTransactions aborted =
                 state.transactions().orElseThrow().aborted(logState().pendingOffset(), next.uploadEndOffset());
         Seal seal = state.seal();
-LocalBatches local = offset -> new RemoteLog.Batches(
+        LocalBatches local = offset -> new RemoteLog.Batches(
                 read(log, offset, next.uploadEndOffset(), commitIndex)
-                        .thenApply(slice -> CommittedBatches.withoutDiscarded(slice, seal)).toCompletableFuture().join(),
+                        .thenApply(slice -> CommittedBatches.withoutDiscarded(slice, seal))
+                        .toCompletableFuture()
+                        .join(),
                 batch -> CommittedBatches.isAborted(batch, aborted));
         var started = state.remoteLog().orElseThrow().prepare(next, local);
         round = started;

@@ -269,7 +269,7 @@ final class RetentionEnforcer {
         boolean isKnown = state.offsets().commitIndex() > 0 && producerState.hasAllCommitted();
         state.setLogStartOffsetKnown(isKnown);
         state.advanceManifest(producerState.manifest());
-state.load().setSeal(producerState.seal());
+        state.load().setSeal(producerState.seal());
         if (!isKnown || producerState.logStartOffset() <= committedOffset) {
             return;
         }

@@ -358,4 +358,25 @@ class PartitionCompactionTest {
             checkUntil(group, 1, () -> assertThat(scheduler.failingReplicas()).isEmpty());
         }
     }
+
+    @Test
+    void aDiscardedRecordDoesNotReplaceTheEarlierOneOfItsKey() {
+        try (ReplicaGroup group = group(1)) {
+            LeaderObserved leader = group.awaitLeader(0);
+            write(group, leader, "a=1 b=1");
+            String[] common = read(group, 1, 0).toArray(String[]::new);
+            write(group, leader, "a=2");
+            group.replica(1).tell(new PartitionCommand.SealPartition(1, 1, 2, 100, replies.getRef()));
+            replies.expectMessageClass(PartitionReply.Offsets.class, RaftFixtures.TIMEOUT);
+
+            compact(group, 1, common);
+
+            group.stop(1);
+            group.start(1);
+            assertThat(group.produce(
+                            group.awaitLeader(leader.term()).leaderRef().orElseThrow(), "late"))
+                    .as("the snapshot has the seal")
+                    .isInstanceOf(PartitionReply.Fenced.class);
+        }
+    }
 }

@@ -1,6 +1,5 @@
 package io.millrace.partition.replica;
 
-import io.millrace.protocol.standby.ClusterRole;
 import static io.millrace.raft.RaftFixtures.TIMEOUT;
 import static io.millrace.raft.RaftFixtures.batch;
 import static io.millrace.raft.RaftFixtures.batchOf;
@@ -28,6 +27,7 @@ import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.Retention;
@@ -250,7 +250,9 @@ public final class ReplicaGroup implements AutoCloseable {
                                 compaction,
                                 segments,
                                 tiering.apply(id(broker))),
-                        () -> settings, () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL), context,
+                        () -> settings,
+                        () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
+                        context,
                         observer.getRef())));
     }
 

@@ -2,6 +2,7 @@ package io.millrace.protocol.standby;
 
 import java.util.Optional;
 import java.util.stream.Stream;
+
 /**
  * The role of a cluster in a pair of a primary and its standby, with the legal transitions (decision 078).
  *
@@ -86,13 +87,14 @@ public record ClusterRole(Kind kind, long epoch, long version, Peer peer, long o
             return Optional.of("the role has version " + version + ", so the next one cannot be " + next.version);
         } else if (next.offsetGap < 0 || next.offsetGap > OFFSET_GAP_MAX) {
             return Optional.of("the offset gap is " + next.offsetGap + ", but must be from 0 to " + OFFSET_GAP_MAX);
-        } else if (!Stream.of(next.peer.clusterId, next.peer.address, next.changedBy).allMatch(ClusterRole::isValidText)) {
+        } else if (!Stream.of(next.peer.clusterId, next.peer.address, next.changedBy)
+                .allMatch(ClusterRole::isValidText)) {
             return Optional.of("the peer and the process need 1 to " + TEXT_LENGTH_MAX + " printable characters");
         }
         return allows(next)
                 ? Optional.empty()
-                : Optional.of("the role " + kind + " in epoch " + epoch + " cannot change to " + next.kind + " in epoch "
-                        + next.epoch + " with " + next.peer);
+                : Optional.of("the role " + kind + " in epoch " + epoch + " cannot change to " + next.kind
+                        + " in epoch " + next.epoch + " with " + next.peer);
     }
 
     private boolean allows(ClusterRole next) {
@@ -100,19 +102,23 @@ public record ClusterRole(Kind kind, long epoch, long version, Peer peer, long o
         boolean sameEpoch = samePeer && next.epoch == epoch;
         boolean nextEpoch = samePeer && next.epoch == epoch + 1;
         return switch (kind) {
-            case PRIMARY -> next.kind == Kind.STANDBY
-                    ? version == 0 && next.epoch >= 0
-                    : next.kind == Kind.DEMOTED && next.epoch == epoch;
+            case PRIMARY ->
+                next.kind == Kind.STANDBY
+                        ? version == 0 && next.epoch >= 0
+                        : next.kind == Kind.DEMOTED && next.epoch == epoch;
             case STANDBY -> sameEpoch && (next.kind == Kind.STANDBY || next.kind == Kind.PROMOTING);
             case PROMOTING -> nextEpoch && next.kind == Kind.PRIMARY && next.offsetGap == offsetGap;
-            case DEMOTED -> next.kind == Kind.FAILING_BACK
-                    ? nextEpoch
-                    : sameEpoch && (next.kind == Kind.DEMOTED || next.kind == Kind.PRIMARY);
-            case FAILING_BACK -> sameEpoch && next.kind != Kind.PRIMARY && next.kind != Kind.DEMOTED;
+            case DEMOTED ->
+                next.kind == Kind.FAILING_BACK
+                        ? nextEpoch
+                        : sameEpoch && (next.kind == Kind.DEMOTED || next.kind == Kind.PRIMARY);
+            case FAILING_BACK -> sameEpoch && (next.kind == Kind.STANDBY || next.kind == Kind.PROMOTING);
         };
     }
 
     private static boolean isValidText(String text) {
-        return !text.isEmpty() && text.length() <= TEXT_LENGTH_MAX && text.chars().noneMatch(Character::isISOControl);
+        return !text.isEmpty()
+                && text.length() <= TEXT_LENGTH_MAX
+                && text.chars().noneMatch(Character::isISOControl);
     }
 }

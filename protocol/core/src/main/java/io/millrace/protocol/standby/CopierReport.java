@@ -1,7 +1,8 @@
 package io.millrace.protocol.standby;
 
-import java.util.List;
 import io.millrace.protocol.TopicPartition;
+import java.util.List;
+
 /**
  * The progress of a standby's copier. All ages are measured with monotonic clocks.
  *
@@ -14,8 +15,15 @@ import io.millrace.protocol.TopicPartition;
  * @param partitions those that lag or have transactions, with the largest lag first; cut to {@value #PARTITIONS_MAX}
  * @param problems the reasons why something is not copied; cut to 20 of 500 characters
  */
-public record CopierReport(long roleVersion, long lagRecords, long lagMillis, boolean caughtUp, long contactAgeMillis,
-        long stateAgeMillis, List<PartitionLag> partitions, List<String> problems) {
+public record CopierReport(
+        long roleVersion,
+        long lagRecords,
+        long lagMillis,
+        boolean caughtUp,
+        long contactAgeMillis,
+        long stateAgeMillis,
+        List<PartitionLag> partitions,
+        List<String> problems) {
     public static final int PARTITIONS_MAX = 1_000;
     private static final int PROBLEMS_MAX = 20;
     private static final int PROBLEM_LENGTH_MAX = 500;
@@ -37,13 +45,21 @@ public record CopierReport(long roleVersion, long lagRecords, long lagMillis, bo
         partitions = partitions.stream().limit(PARTITIONS_MAX).toList();
         problems = problems.stream()
                 .limit(PROBLEMS_MAX)
-                .map(text -> text.substring(0, Math.min(text.length(), PROBLEM_LENGTH_MAX)).replaceAll("\\p{Cc}", "?"))
+                .map(text -> text.substring(0, Math.min(text.length(), PROBLEM_LENGTH_MAX))
+                        .replaceAll("\\p{Cc}", "?"))
                 .toList();
     }
 
     /** Returns this report as it reads after some time. */
     public CopierReport olderBy(long millis) {
-        return new CopierReport(roleVersion, lagRecords, lagMillis + millis, caughtUp, contactAgeMillis + millis,
-                stateAgeMillis + millis, partitions, problems);
+        return new CopierReport(
+                roleVersion,
+                lagRecords,
+                lagMillis + millis,
+                caughtUp,
+                contactAgeMillis + millis,
+                stateAgeMillis + millis,
+                partitions,
+                problems);
     }
 }

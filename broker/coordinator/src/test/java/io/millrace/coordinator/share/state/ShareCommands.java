@@ -12,6 +12,7 @@ import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.List;
 import java.util.Map;
 
@@ -131,6 +132,7 @@ public final class ShareCommands {
                 it.security(),
                 featureLevel,
                 it.members(),
+                ClusterRole.INITIAL,
                 it.appliedIndex());
     }
 }

@@ -1,6 +1,5 @@
 package io.millrace.node.cluster.controller;
 
-import io.millrace.protocol.standby.ClusterRole;
 import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -27,6 +26,7 @@ import io.millrace.node.error.SecurityError;
 import io.millrace.node.error.TopicError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.standby.ClusterRole;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -284,7 +284,8 @@ public final class ControllerClient {
     /** Changes the cluster's role. Completes with false if another change has come first. */
     public CompletionStage<Boolean> changeRole(ClusterRole role, Duration timeout) {
         return ask(NO_TOPIC, timeout, (millis, replyTo) -> new ControllerCommand.ChangeRole(role, millis, replyTo))
-                .thenApply(reply -> expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
+                .thenApply(reply ->
+                        expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
     }
 
     /** Raises the feature level. Completes with whether it changed, or fails with an {@link ApiException}. */

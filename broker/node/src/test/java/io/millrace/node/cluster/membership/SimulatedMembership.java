@@ -13,6 +13,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.node.cluster.membership.MemberState.Phase;
 import io.millrace.node.cluster.membership.MembershipRules.Incarnation;
 import io.millrace.node.cluster.membership.MembershipRules.LiveBroker;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -183,6 +184,7 @@ final class SimulatedMembership {
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
                 MemberDecisions.NONE,
+                ClusterRole.INITIAL,
                 1);
     }
 

@@ -1,10 +1,5 @@
 package io.millrace.broker.listener.grpc;
 
-import io.millrace.requests.request.AccessControl;
-import io.millrace.protocol.standby.ClusterRole;
-import io.millrace.requests.request.RequestContext;
-import io.millrace.protocol.v1.StandbyServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.StandbyService;
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
@@ -20,6 +15,7 @@ import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.BackupService;
@@ -40,12 +36,16 @@ import io.millrace.protocol.v1.SchemaService;
 import io.millrace.protocol.v1.SchemaServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.StandbyService;
+import io.millrace.protocol.v1.StandbyServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.TraceService;
 import io.millrace.protocol.v1.TraceServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.TransactionService;
 import io.millrace.protocol.v1.TransactionServicePowerApiHandlerFactory;
 import io.millrace.requests.Apis;
 import io.millrace.requests.consume.ConsumeApi;
+import io.millrace.requests.request.AccessControl;
+import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.share.ReceiveApi;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
@@ -76,7 +76,7 @@ public final class GrpcServer implements ClientProtocol {
 
     private final CallMemoryRegistry accounts;
     private final ClusterIdFilter clusterIdFilter;
-private final AccessControl access;
+    private final AccessControl access;
     private final MessageGrpcService messages;
     private final ReceiveApi receive;
     private final ConsumeApi consume;
@@ -97,7 +97,7 @@ private final AccessControl access;
                 apis, accounts, live.get().clientListener().inFlightRequestsMax());
         this.receive = apis.queues().streams();
         this.access = apis.access();
-this.consume = apis.consume();
+        this.consume = apis.consume();
         this.health = new HealthGrpcService(
                 ready,
                 Set.of(
@@ -107,7 +107,8 @@ this.consume = apis.consume();
                         SchedulerService.name,
                         RouteService.name,
                         SchemaService.name,
-                        BackupService.name, StandbyService.name,
+                        BackupService.name,
+                        StandbyService.name,
                         QueueService.name,
                         TraceService.name,
                         GroupService.name,
@@ -158,8 +159,10 @@ this.consume = apis.consume();
         methods.addAll(methodsOf(
                 SchemaService.description,
                 SchemaServicePowerApiHandlerFactory.create(new SchemaGrpcService(apis.schemas()), errors, system)));
-        methods.addAll(methodsOf(StandbyService.description, StandbyServicePowerApiHandlerFactory.create(new StandbyGrpcService(apis.standby()), errors, system)));
-methods.addAll(health.methods(errors, system));
+        methods.addAll(methodsOf(
+                StandbyService.description,
+                StandbyServicePowerApiHandlerFactory.create(new StandbyGrpcService(apis.standby()), errors, system)));
+        methods.addAll(health.methods(errors, system));
         methods.addAll(ReflectionGrpcService.methods(
                 List.of(
                         descriptorOf(MessageService.description),
@@ -168,7 +171,8 @@ methods.addAll(health.methods(errors, system));
                         descriptorOf(SchedulerService.description),
                         descriptorOf(RouteService.description),
                         descriptorOf(SchemaService.description),
-                        descriptorOf(BackupService.description), descriptorOf(StandbyService.description),
+                        descriptorOf(BackupService.description),
+                        descriptorOf(StandbyService.description),
                         descriptorOf(QueueService.description),
                         descriptorOf(TraceService.description),
                         descriptorOf(GroupService.description),
@@ -181,14 +185,18 @@ methods.addAll(health.methods(errors, system));
     }
 
     /** Refuses every call of a copier that has been replaced, also those that any client may make in a standby. */
-private RequestContext withRoleVersion(HttpRequest request, RequestContext caller) {
-String text = request.getHeader(ClusterRole.VERSION_HEADER).map(header -> header.value()).orElse("");
-if (text.isEmpty()) { return caller; }
-long version = text.matches("[0-9]{1,18}") ? Long.parseLong(text) : -1;
-return caller.withRoleVersion(access.requireRoleVersion(caller, version).version());
-}
+    private RequestContext withRoleVersion(HttpRequest request, RequestContext caller) {
+        String text = request.getHeader(ClusterRole.VERSION_HEADER)
+                .map(header -> header.value())
+                .orElse("");
+        if (text.isEmpty()) {
+            return caller;
+        }
+        long version = text.matches("[0-9]{1,18}") ? Long.parseLong(text) : -1;
+        return caller.withRoleVersion(access.requireRoleVersion(caller, version).version());
+    }
 
-private static GrpcTransport.Options transportOptions(ActorSystem<?> system, LiveSettings live, Apis apis) {
+    private static GrpcTransport.Options transportOptions(ActorSystem<?> system, LiveSettings live, Apis apis) {
         return new GrpcTransport.Options(
                 live.get().requestBytesMax(),
                 (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CALL),

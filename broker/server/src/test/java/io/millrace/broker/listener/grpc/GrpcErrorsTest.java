@@ -112,6 +112,19 @@ class GrpcErrorsTest {
                         false,
                         "problem"),
                 row(
+                        new ClusterError.NotPrimary("east", "e:9092"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.NOT_PRIMARY,
+                        false,
+                        "primary_cluster_id",
+                        "primary_address"),
+                row(
+                        new ClusterError.RoleChanged(2),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.ROLE_CHANGED,
+                        false,
+                        "role_version"),
+                row(
                         new ClusterError.VoterChangeRefused("no"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.VOTER_CHANGE_REFUSED,

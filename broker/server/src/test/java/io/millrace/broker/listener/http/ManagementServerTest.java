@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.protocol.standby.ClusterRole;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,6 +17,7 @@ import io.millrace.node.security.audit.AuditLog;
 import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.security.tls.TlsFixture;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.requests.request.AccessControl;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -79,7 +79,8 @@ class ManagementServerTest {
                 new HostFilter(SETTINGS),
                 Authenticator.DISABLED,
                 new BrowserSessions("test", () -> 0),
-                new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL),
+                new AccessControl(
+                        Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {}), () -> ClusterRole.INITIAL),
                 new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19));
     }
 

@@ -1,39 +1,41 @@
 package io.millrace.client.internal.admin;
 
-import io.millrace.protocol.v1.Broker;
-import io.millrace.protocol.standby.ClusterRole;
-import io.millrace.protocol.v1.ClusterServiceGrpc;
-import io.millrace.protocol.standby.CopierReport;
-import io.millrace.protocol.v1.DescribeStandbyRequest;
-import java.time.Duration;
-import io.millrace.client.internal.network.Futures;
-import io.millrace.protocol.v1.GetMetadataRequest;
-import java.util.HashMap;
+import io.grpc.MethodDescriptor;
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin;
 import io.millrace.client.common.HostPort;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.StandbyConversions;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.standby.CopierReport;
+import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.DescribeStandbyRequest;
+import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.SealPartitionsRequest;
+import io.millrace.protocol.v1.StandbyServiceGrpc;
+import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import io.grpc.MethodDescriptor;
 import java.util.Optional;
-import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.protocol.v1.SealPartitionsRequest;
-import io.millrace.client.admin.StandbyAdmin;
-import io.millrace.protocol.protobuf.StandbyConversions;
-import io.millrace.protocol.v1.StandbyServiceGrpc;
-import io.millrace.protocol.TopicPartition;
 import java.util.UUID;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
+
 /** The implementation of {@link StandbyAdmin}. Every request that it sends is safe to retry. */
 public final class DefaultStandbyAdmin implements StandbyAdmin {
     private static final int SEALS_PER_REQUEST = 256;
     private static final Duration BROKER_TIMEOUT = Duration.ofSeconds(2);
-    private static final DescribeStandbyRequest LINEARIZABLE = DescribeStandbyRequest.newBuilder().setLinearizable(true).build();
+    private static final DescribeStandbyRequest LINEARIZABLE =
+            DescribeStandbyRequest.newBuilder().setLinearizable(true).build();
 
     /** The metadata includes all topics, so it is not requested for each report. */
-private static final int CALLS_PER_METADATA = 10;
+    private static final int CALLS_PER_METADATA = 10;
 
-private final RetryingCaller caller;
-private List<Broker> brokers = List.of();
-private long calls;
+    private final RetryingCaller caller;
+    private List<Broker> brokers = List.of();
+    private long calls;
 
     public DefaultStandbyAdmin(RetryingCaller caller) {
         this.caller = caller;
@@ -51,10 +53,16 @@ private long calls;
 
     private StandbyAdmin.Status read(DescribeStandbyRequest request) {
         var response = Futures.await(caller.read(StandbyServiceGrpc.getDescribeStandbyMethod(), request));
-        return new StandbyAdmin.Status(response.getClusterId(), StandbyConversions.fromProto(response.getRole()),
-                response.hasProgress() ? Optional.of(StandbyConversions.fromProto(response.getProgress())) : Optional.empty(),
+        return new StandbyAdmin.Status(
+                response.getClusterId(),
+                StandbyConversions.fromProto(response.getRole()),
+                response.hasProgress()
+                        ? Optional.of(StandbyConversions.fromProto(response.getProgress()))
+                        : Optional.empty(),
                 Duration.ofMillis(response.getReportAgeMillis()),
-                response.getTopicsList().stream().map(it -> new TopicIdentity(it.getName(), UUID.fromString(it.getUuid()), it.getPartitions())).toList(),
+                response.getTopicsList().stream()
+                        .map(it -> new TopicIdentity(it.getName(), UUID.fromString(it.getUuid()), it.getPartitions()))
+                        .toList(),
                 response.getMetadataIndex());
     }
 
@@ -71,12 +79,17 @@ private long calls;
         Map<TopicPartition, LogBounds> bounds = new HashMap<>();
         StateExporter.inPages(targets, SEALS_PER_REQUEST, page -> {
             var request = SealPartitionsRequest.newBuilder().setRoleVersion(roleVersion);
-            page.forEach(it -> request.addPartitionsBuilder().setTopic(it.partition().topic())
-                    .setPartition(it.partition().partition()).setDiscardFrom(it.discardFrom()).setSkipTo(it.skipTo()));
+            page.forEach(it -> request.addPartitionsBuilder()
+                    .setTopic(it.partition().topic())
+                    .setPartition(it.partition().partition())
+                    .setDiscardFrom(it.discardFrom())
+                    .setSkipTo(it.skipTo()));
             var response = Futures.await(caller.read(StandbyServiceGrpc.getSealPartitionsMethod(), request.build()));
             for (int i = 0; i < page.size(); i++) {
                 var found = response.getPartitions(i);
-                bounds.put(page.get(i).partition(), new LogBounds(found.getStart(), found.getLastStable(), found.getHighWatermark()));
+                bounds.put(
+                        page.get(i).partition(),
+                        new LogBounds(found.getStart(), found.getLastStable(), found.getHighWatermark()));
             }
         });
         return bounds;
@@ -88,17 +101,21 @@ private long calls;
     }
 
     private <ReqT> void callEachBroker(MethodDescriptor<ReqT, ?> method, ReqT request) {
-        brokers().stream().filter(Broker::getAlive)
-                .map(broker -> caller.callOnce(new HostPort(broker.getHost(), broker.getPort()), method, request, BROKER_TIMEOUT)
+        brokers().stream()
+                .filter(Broker::getAlive)
+                .map(broker -> caller.callOnce(
+                                new HostPort(broker.getHost(), broker.getPort()), method, request, BROKER_TIMEOUT)
                         .handle((response, failure) -> true))
-                .toList().forEach(Futures::await);
+                .toList()
+                .forEach(Futures::await);
     }
 
     private synchronized List<Broker> brokers() {
-if (calls++ % CALLS_PER_METADATA == 0 || brokers.isEmpty()) {
-var metadata = caller.read(ClusterServiceGrpc.getGetMetadataMethod(), GetMetadataRequest.getDefaultInstance());
-brokers = Futures.await(metadata).getBrokersList();
-}
-return brokers;
-}
+        if (calls++ % CALLS_PER_METADATA == 0 || brokers.isEmpty()) {
+            var metadata =
+                    caller.read(ClusterServiceGrpc.getGetMetadataMethod(), GetMetadataRequest.getDefaultInstance());
+            brokers = Futures.await(metadata).getBrokersList();
+        }
+        return brokers;
+    }
 }

@@ -1,6 +1,5 @@
 package io.millrace.client.internal.network;
 
-import io.millrace.protocol.standby.ClusterRole;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -13,6 +12,7 @@ import io.grpc.Status;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.ClusterIdHeader;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
@@ -26,19 +26,22 @@ public final class ClusterIdPin implements ClientInterceptor {
     private static final Metadata.Key<String> HEADER =
             Metadata.Key.of(ClusterIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER);
 
-    private static final Metadata.Key<String> ROLE_VERSION = Metadata.Key.of(ClusterRole.VERSION_HEADER, Metadata.ASCII_STRING_MARSHALLER);
+    private static final Metadata.Key<String> ROLE_VERSION =
+            Metadata.Key.of(ClusterRole.VERSION_HEADER, Metadata.ASCII_STRING_MARSHALLER);
 
-/** Empty until a broker has responded. */
+    /** Empty until a broker has responded. */
     private final AtomicReference<String> pinned;
 
     private final long roleVersion;
 
-/** Creates a pin for the given cluster id or, if that is empty, for the first cluster that responds. */
-    public ClusterIdPin(String expected) { this(expected, 0); }
+    /** Creates a pin for the given cluster id or, if that is empty, for the first cluster that responds. */
+    public ClusterIdPin(String expected) {
+        this(expected, 0);
+    }
 
-/** Creates a pin whose gRPC calls also name a version of the cluster's role, unless that is 0. */
-public ClusterIdPin(String expected, long roleVersion) {
-this.roleVersion = roleVersion;
+    /** Creates a pin whose gRPC calls also name a version of the cluster's role, unless that is 0. */
+    public ClusterIdPin(String expected, long roleVersion) {
+        this.roleVersion = roleVersion;
         this.pinned = new AtomicReference<>(expected);
     }
 
@@ -76,9 +79,9 @@ this.roleVersion = roleVersion;
             @Override
             public void start(Listener<RespT> listener, Metadata headers) {
                 if (roleVersion != 0) {
-headers.put(ROLE_VERSION, Long.toString(roleVersion));
-}
-String id = clusterId();
+                    headers.put(ROLE_VERSION, Long.toString(roleVersion));
+                }
+                String id = clusterId();
                 if (id.isEmpty()) {
                     super.start(new PinningListener<>(listener, delegate()), headers);
                 } else {

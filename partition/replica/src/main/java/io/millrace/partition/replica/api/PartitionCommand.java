@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.api;
 
+import akka.actor.typed.ActorRef;
 import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.SerialName;
-import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.produce.ContentHashes;
 import io.millrace.partition.routing.ReplicaMessage;
@@ -76,9 +76,11 @@ public sealed interface PartitionCommand extends ReplicaMessage {
         }
 
         /** Returns the version of the cluster's role that a standby's copier holds, or 0 for any other writer. */
-public long writerVersion() { return imported ? transactionNumber : 0; }
+        public long writerVersion() {
+            return imported ? transactionNumber : 0;
+        }
 
-public int sizeBytes() {
+        public int sizeBytes() {
             return batches.sizeBytes() + hashes.sizeBytes();
         }
     }
@@ -207,8 +209,9 @@ public int sizeBytes() {
      * {@link PartitionReply.OutcomeUnknown}.
      */
     @SerialName("partition.seal")
-    record SealPartition(long requestId, long roleVersion, long discardFrom, long skipTo, ActorRef<PartitionReply> replyTo)
-        implements PartitionCommand, JacksonSerializable {}
+    record SealPartition(
+            long requestId, long roleVersion, long discardFrom, long skipTo, ActorRef<PartitionReply> replyTo)
+            implements PartitionCommand, JacksonSerializable {}
 
     /** Commands that only a coordinator on the replica's own broker may send. */
     sealed interface Local extends PartitionCommand permits ProduceInTerm, DeleteRecordsBefore {}

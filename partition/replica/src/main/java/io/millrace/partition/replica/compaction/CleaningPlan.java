@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.compaction;
 
-import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.AbortedTransactions;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.FutureTimestamps;
 import io.millrace.raft.log.CompactedLog;
@@ -23,7 +23,12 @@ import java.util.OptionalLong;
  * @param seal names the discarded records, which must not replace the earlier ones of their keys
  */
 public record CleaningPlan(
-        long logStartOffset, long lastIndex, long tombstonesUntilMillis, long inputBytes, AbortedTransactions aborted, Seal seal) {
+        long logStartOffset,
+        long lastIndex,
+        long tombstonesUntilMillis,
+        long inputBytes,
+        AbortedTransactions aborted,
+        Seal seal) {
     /**
      * A round takes no more segments once it has this many bytes and as many as the compacted log. A large backlog then
      * needs neither much free space nor a long round that delays other partitions.
@@ -92,10 +97,10 @@ public record CleaningPlan(
     }
 
     public CleaningPlan with(Seal committed) {
-return new CleaningPlan(logStartOffset, lastIndex, tombstonesUntilMillis, inputBytes, aborted, committed);
-}
+        return new CleaningPlan(logStartOffset, lastIndex, tombstonesUntilMillis, inputBytes, aborted, committed);
+    }
 
-/** A record waits in the active and then in a sealed segment, each for half of the maximum lag. */
+    /** A record waits in the active and then in a sealed segment, each for half of the maximum lag. */
     public static long halfOfMaxLag(CompactionPolicy policy) {
         return policy.maxLagMillis() / 2;
     }

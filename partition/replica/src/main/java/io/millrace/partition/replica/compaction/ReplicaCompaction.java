@@ -1,9 +1,9 @@
 package io.millrace.partition.replica.compaction;
 
-import io.millrace.partition.producer.Seal;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.FutureTimestamps;
@@ -50,7 +50,7 @@ public final class ReplicaCompaction {
 
         Seal seal();
 
-long commitIndex();
+        long commitIndex();
 
         long lastStableOffset();
 
@@ -128,7 +128,9 @@ long commitIndex();
                             transactions.aborted(startOffset, stableOffset),
                             replica.futureTimestamps(),
                             check.nowMillis()))
-                    .ifPresentOrElse(plan -> await(check.scheduler().clean(log, plan.with(replica.seal()))), () -> publishError(null));
+                    .ifPresentOrElse(
+                            plan -> await(check.scheduler().clean(log, plan.with(replica.seal()))),
+                            () -> publishError(null));
         }
     }
 

@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.AbortedTransactions;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.api.AbortedTransaction;
 import io.millrace.protocol.Bytes;
@@ -59,20 +59,23 @@ public final class CommittedBatches {
             kept.add(RecordBatchFilter.empty(abortedTail));
         }
         return join(kept);
-}
+    }
 
-/** Returns whether a slice, which may be in files, overlaps the offsets that a failback has discarded. */
-public static boolean hasDiscarded(LogSlice slice, Seal seal) {
-return !seal.discarded().isEmpty() && !slice.isEmpty() && seal.discards(slice.baseOffset(), slice.nextOffset());
-}
+    /** Returns whether a slice, which may be in files, overlaps the offsets that a failback has discarded. */
+    public static boolean hasDiscarded(LogSlice slice, Seal seal) {
+        return !seal.discarded().isEmpty() && !slice.isEmpty() && seal.discards(slice.baseOffset(), slice.nextOffset());
+    }
 
-/** Removes the discarded records from batches in memory. Empty batches stay, so that a consumer advances. */
-public static LogSlice withoutDiscarded(LogSlice slice, Seal seal) {
-return hasDiscarded(slice, seal) ? join(slice.batches().stream().map(seal::filter).toList()) : slice;
-}
+    /** Removes the discarded records from batches in memory. Empty batches stay, so that a consumer advances. */
+    public static LogSlice withoutDiscarded(LogSlice slice, Seal seal) {
+        return hasDiscarded(slice, seal)
+                ? join(slice.batches().stream().map(seal::filter).toList())
+                : slice;
+    }
 
-private static LogSlice join(List<RecordBatch> kept) {
-byte[] joined = new byte[kept.stream().mapToInt(RecordBatch::sizeInBytes).sum()];
+    private static LogSlice join(List<RecordBatch> kept) {
+        byte[] joined =
+                new byte[kept.stream().mapToInt(RecordBatch::sizeInBytes).sum()];
         int at = 0;
         for (RecordBatch batch : kept) {
             Bytes bytes = batch.bytes();

@@ -529,7 +529,8 @@ public final class ReadHandler {
         Fetch fetch = sliced.fetch();
         sliced.slice()
                 .filter(slice -> slice.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax()))
-                .map(LogSlice::ofFiles).filter(slice -> !CommittedBatches.hasDiscarded(slice, load.seal()))
+                .map(LogSlice::ofFiles)
+                .filter(slice -> !CommittedBatches.hasDiscarded(slice, load.seal()))
                 .ifPresentOrElse(
                         slice -> filterAndRespond(fetch, slice, replica.log().compactedEndOffset()),
                         () -> readEntries(fetch));
@@ -623,7 +624,7 @@ public final class ReadHandler {
     }
 
     private void delayOrRespond(Fetch fetch, LogSlice stored, List<AbortedTransaction> aborted) {
-LogSlice batches = CommittedBatches.withoutDiscarded(stored, load.seal());
+        LogSlice batches = CommittedBatches.withoutDiscarded(stored, load.seal());
         // A result that ends before the readable records do has hit the size limit, so waiting would add nothing.
         boolean hitSizeLimit = !batches.isEmpty() && batches.nextOffset() < endOffset(fetch);
         boolean hasEnoughBytes =

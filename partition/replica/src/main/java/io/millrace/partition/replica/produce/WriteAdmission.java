@@ -67,7 +67,7 @@ public final class WriteAdmission {
         RecordBatch first = ProducerBatches.first(request.batches());
         if (request.imported()) {
             // An import must not share its entry with records that have a digest. A standby has no such records.
-return first.baseOffset() == nextOffset && (!byContent || request.writerVersion() != 0)
+            return first.baseOffset() == nextOffset && (!byContent || request.writerVersion() != 0)
                     ? new WriteVerdict.Append(nextOffset, List.of())
                     : new WriteVerdict.ImportRefused();
         }
@@ -94,11 +94,11 @@ return first.baseOffset() == nextOffset && (!byContent || request.writerVersion(
     }
 
     boolean isMarkerWithoutRecords(Produce request) {
-RecordBatch first = ProducerBatches.first(request.batches());
-return first.isControl() && !producerState.get().hasOpenTransaction(first.producerId());
-}
+        RecordBatch first = ProducerBatches.first(request.batches());
+        return first.isControl() && !producerState.get().hasOpenTransaction(first.producerId());
+    }
 
-private static List<ContentHash> hashesOf(Produce request) {
+    private static List<ContentHash> hashesOf(Produce request) {
         return ContentHashes.read(
                 ContentHashes.matchesRecordCount(request.hashes(), request.recordCount())
                         ? request.hashes()

@@ -1,13 +1,14 @@
 package io.millrace.partition.replica.produce;
 
-import java.util.ArrayDeque;
-import io.millrace.protocol.standby.ClusterRole;
-import java.util.Optional;
-import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.producer.Seal;
-import java.util.function.Supplier;
 import io.millrace.partition.replica.api.PartitionCommand.SealPartition;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.ArrayDeque;
+import java.util.Optional;
+import java.util.function.Supplier;
+
 /**
  * A leader's check of writes against the cluster's role, and its seals in flight (decision 078).
  *
@@ -34,7 +35,8 @@ final class WriteFence {
 
     /** Returns the seal to propose, or empty if the request is outdated or too many are in flight. */
     Optional<Seal> propose(SealPartition request, long logStartOffset) {
-        if (request.roleVersion() < Math.max(latest().roleVersion(), role.get().version()) || pending.size() >= PENDING_MAX) {
+        if (request.roleVersion() < Math.max(latest().roleVersion(), role.get().version())
+                || pending.size() >= PENDING_MAX) {
             return Optional.empty();
         }
         var discarded = new Seal.Range(request.discardFrom(), request.skipTo());
@@ -48,15 +50,23 @@ final class WriteFence {
 
     /** Responds to the requests whose seals are committed. */
     void onCommitted(PublishedOffsets.Offsets at) {
-        while (!pending.isEmpty() && pending.getFirst().seal().sequence() <= committed.get().sequence()) {
+        while (!pending.isEmpty()
+                && pending.getFirst().seal().sequence() <= committed.get().sequence()) {
             SealPartition request = pending.removeFirst().request();
-            request.replyTo().tell(new PartitionReply.Offsets(
-                    request.requestId(), at.logStartOffset(), at.highWatermark(), at.lastStableOffset(), Optional.empty()));
+            request.replyTo()
+                    .tell(new PartitionReply.Offsets(
+                            request.requestId(),
+                            at.logStartOffset(),
+                            at.highWatermark(),
+                            at.lastStableOffset(),
+                            Optional.empty()));
         }
     }
 
     void abandon() {
-        pending.forEach(it -> it.request().replyTo().tell(new PartitionReply.OutcomeUnknown(it.request().requestId())));
+        pending.forEach(it -> it.request()
+                .replyTo()
+                .tell(new PartitionReply.OutcomeUnknown(it.request().requestId())));
         pending.clear();
     }
 }

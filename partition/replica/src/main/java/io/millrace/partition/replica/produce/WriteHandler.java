@@ -1,16 +1,12 @@
 package io.millrace.partition.replica.produce;
 
-import io.millrace.protocol.standby.ClusterRole;
-import java.util.List;
-import io.millrace.partition.metrics.PublishedOffsets;
-import io.millrace.protocol.record.RecordBatchFilter;
-import io.millrace.partition.producer.Seal;
-import java.util.function.Supplier;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.WriteVerdict;
@@ -25,6 +21,8 @@ import io.millrace.partition.replica.produce.ProposalBatcher.Proposal;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.RecentFsyncs;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.model.EntryType;
@@ -34,8 +32,10 @@ import io.millrace.raft.runtime.RaftEvent;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,7 +77,7 @@ public final class WriteHandler {
         /** Returns the number of in-sync voters required to accept writes. */
         int minInSync();
 
-long logStartOffset();
+        long logStartOffset();
     }
 
     /** A timer message for which the replica's actor must call {@link #onOutOfOrderTimeout}. */
@@ -103,7 +103,7 @@ long logStartOffset();
     private final ResumeGuard resumeGuard = new ResumeGuard();
 
     private final WriteFence fence;
-private long nextOffset;
+    private long nextOffset;
     /** The number of in-sync voters, including this one. Valid only on the leader. */
     private int inSync;
     /** The last value reported to the metrics. */
@@ -119,8 +119,9 @@ private long nextOffset;
             WriteAdmission admission,
             Disk disk,
             ReplicaMetrics metrics,
-            LoadMeter load, Supplier<ClusterRole> clusterRole) {
-this.fence = new WriteFence(clusterRole, load::seal);
+            LoadMeter load,
+            Supplier<ClusterRole> clusterRole) {
+        this.fence = new WriteFence(clusterRole, load::seal);
         this.replica = replica;
         this.settings = settings;
         this.timers = timers;
@@ -153,8 +154,8 @@ this.fence = new WriteFence(clusterRole, load::seal);
         } else if (!replica.isServing()) {
             respondNotLeader(produce);
         } else if (!fence.admits(produce.writerVersion()) && !isMarker(produce)) {
-respondFenced(produce);
-} else if (!ReserveWrites.fit(replica.id().topic(), produce.batches(), disk.space())) {
+            respondFenced(produce);
+        } else if (!ReserveWrites.fit(replica.id().topic(), produce.batches(), disk.space())) {
             produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
             raft.tell(RaftCommand.YieldLeadership.INSTANCE);
         } else if (inSync < replica.minInSync() && !isMarker(produce)) {
@@ -176,37 +177,41 @@ respondFenced(produce);
     }
 
     /** Proposes a gap and then a seal. Every replica fsyncs the seal, and with it all earlier records. */
-public void seal(PartitionCommand.SealPartition request) {
-if (!replica.isServing()) {
-request.replyTo().tell(new PartitionReply.NotLeader(request.requestId(), replica.leader()));
-return;
-}
-Optional<Seal> seal = request.skipTo() - nextOffset > ClusterRole.OFFSET_GAP_MAX ? Optional.empty() : fence.propose(request, replica.logStartOffset());
-if (seal.isEmpty()) {
-request.replyTo().tell(new PartitionReply.Fenced(request.requestId()));
-return;
-}
-proposals.drainWaiting(WriteHandler::respondFenced); // They would follow the seal.
-reportQueuedBytes();
-long term = replica.term();
-while (nextOffset < request.skipTo()) {
-int offsets = (int) Math.min(request.skipTo() - nextOffset, Integer.MAX_VALUE);
-byte[] gap = RecordBatchFilter.gap(nextOffset, offsets, term).bytes().toByteArray();
-raft.tell(new RaftCommand.Propose(term, NO_PROPOSAL, Payload.wrap(gap)));
-nextOffset += offsets;
-}
-raft.tell(new RaftCommand.Propose(term, NO_PROPOSAL, EntryType.SEAL, Payload.wrap(seal.get().toBytes())));
-}
+    public void seal(PartitionCommand.SealPartition request) {
+        if (!replica.isServing()) {
+            request.replyTo().tell(new PartitionReply.NotLeader(request.requestId(), replica.leader()));
+            return;
+        }
+        Optional<Seal> seal = request.skipTo() - nextOffset > ClusterRole.OFFSET_GAP_MAX
+                ? Optional.empty()
+                : fence.propose(request, replica.logStartOffset());
+        if (seal.isEmpty()) {
+            request.replyTo().tell(new PartitionReply.Fenced(request.requestId()));
+            return;
+        }
+        proposals.drainWaiting(WriteHandler::respondFenced); // They would follow the seal.
+        reportQueuedBytes();
+        long term = replica.term();
+        while (nextOffset < request.skipTo()) {
+            int offsets = (int) Math.min(request.skipTo() - nextOffset, Integer.MAX_VALUE);
+            byte[] gap =
+                    RecordBatchFilter.gap(nextOffset, offsets, term).bytes().toByteArray();
+            raft.tell(new RaftCommand.Propose(term, NO_PROPOSAL, Payload.wrap(gap)));
+            nextOffset += offsets;
+        }
+        raft.tell(new RaftCommand.Propose(
+                term, NO_PROPOSAL, EntryType.SEAL, Payload.wrap(seal.get().toBytes())));
+    }
 
-/** Completes the requests for seals. The replica must have published its offsets and its committed seal. */
-public void completeSeals() {
-PublishedOffsets.Offsets offsets = load.offsets().current();
-if (offsets != null) {
-fence.onCommitted(offsets);
-}
-}
+    /** Completes the requests for seals. The replica must have published its offsets and its committed seal. */
+    public void completeSeals() {
+        PublishedOffsets.Offsets offsets = load.offsets().current();
+        if (offsets != null) {
+            fence.onCommitted(offsets);
+        }
+    }
 
-public void describeProducers(PartitionCommand.DescribeProducers request) {
+    public void describeProducers(PartitionCommand.DescribeProducers request) {
         String problem = replica.problem();
         long id = request.requestId();
         if (problem != null) {
@@ -296,10 +301,10 @@ public void describeProducers(PartitionCommand.DescribeProducers request) {
         @Override
         public WriteVerdict decide(Produce request, long nextOffset) {
             if (!fence.admits(0) && admission.isMarkerWithoutRecords(request)) {
-// It would take an offset that the new primary gives to a record.
-return new WriteVerdict.AlreadyWritten(WriteVerdict.NO_OFFSET, true, List.of());
-}
-boolean mayResume = request.sequencePolicy() == SequencePolicy.KAFKA_RESUME;
+                // It would take an offset that the new primary gives to a record.
+                return new WriteVerdict.AlreadyWritten(WriteVerdict.NO_OFFSET, true, List.of());
+            }
+            boolean mayResume = request.sequencePolicy() == SequencePolicy.KAFKA_RESUME;
             WriteVerdict verdict =
                     admission.decide(request, nextOffset, mayResume ? SequencePolicy.KAFKA : request.sequencePolicy());
             boolean resumes = mayResume
@@ -332,7 +337,7 @@ boolean mayResume = request.sequencePolicy() == SequencePolicy.KAFKA_RESUME;
     /** Fails all requests after a change of role or term. The outcome of appended proposals is unknown. */
     public void onRoleChanged() {
         admission.onLeadershipLost();
-fence.abandon();
+        fence.abandon();
         proposals.abandonAppended(WriteHandler::respondOutcomeUnknown);
         proposals.drainWaiting(this::respondNotLeader);
     }
@@ -356,7 +361,7 @@ fence.abandon();
 
     /** Fails all requests because the replica has stopped. */
     public void onStopped(String reason) {
-fence.abandon();
+        fence.abandon();
         proposals.abandonAll(WriteHandler::respondOutcomeUnknown, produce -> produce.replyTo()
                 .tell(new PartitionReply.ReplicaFailed(produce.requestId(), reason)));
         reportQueuedBytes();
@@ -421,6 +426,6 @@ fence.abandon();
     }
 
     private static void respondFenced(Produce produce) {
-produce.replyTo().tell(new PartitionReply.Fenced(produce.requestId()));
-}
+        produce.replyTo().tell(new PartitionReply.Fenced(produce.requestId()));
+    }
 }

@@ -1,10 +1,10 @@
 package io.millrace.partition.replica.recovery;
 
-import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.partition.replica.produce.ProducerBatches;
 import io.millrace.protocol.Bytes;
@@ -35,8 +35,9 @@ final class LoggedWrites {
                 found.add(new LogUpdate.ManifestUpdate(
                         entry.index(), ManifestPointer.fromBytes(entry.payload().toByteArray())));
             } else if (entry.type() == EntryType.SEAL) {
-found.add(new LogUpdate.SealUpdate(entry.index(), Seal.fromBytes(entry.payload().toByteArray(), 0)));
-} else if (entry.type() == EntryType.TIME) {
+                found.add(new LogUpdate.SealUpdate(
+                        entry.index(), Seal.fromBytes(entry.payload().toByteArray(), 0)));
+            } else if (entry.type() == EntryType.TIME) {
                 found.add(new LogUpdate.TimeUpdate(
                         entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
             } else if (entry.type() == EntryType.TRUNCATE_PREFIX) {

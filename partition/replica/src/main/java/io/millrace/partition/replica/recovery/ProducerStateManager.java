@@ -1,6 +1,5 @@
 package io.millrace.partition.replica.recovery;
 
-import io.millrace.partition.producer.Seal;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -8,6 +7,7 @@ import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.ProducerStateLoader;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.PartitionActor;
 import io.millrace.partition.routing.ReplicaId;
@@ -133,9 +133,11 @@ public final class ProducerStateManager {
     }
 
     /** Returns the seal as of the committed entries that have been replayed. */
-public Seal seal() { return state().seal(); }
+    public Seal seal() {
+        return state().seal();
+    }
 
-/** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
+    /** Returns the manifest pointer as of the committed entries that have been replayed, or null if there is none. */
     public @Nullable ManifestPointer manifest() {
         return state().manifest();
     }

@@ -1,0 +1,176 @@
+package io.millrace.cli.mirror;
+
+import io.millrace.cli.mirror.state.StateCopier;
+import io.millrace.cli.support.CliException;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.admin.TransactionDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.standby.ClusterRole;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.LongFunction;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** A {@link SwitchedCluster} behind a client. Not thread-safe. */
+final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
+    private static final int ADDRESSES_MAX = 3;
+
+    private final MillraceClient client;
+    private final LongFunction<MillraceClient> newCopierClient;
+    private final Duration timeout;
+    private String address;
+    private @Nullable MillraceClient copierClient;
+    private long copierVersion;
+
+    /** @param address empty for the addresses that the brokers advertise */
+    ConnectedCluster(
+            MillraceClient client, String address, LongFunction<MillraceClient> newCopierClient, Duration timeout) {
+        this.client = client;
+        this.address = address;
+        this.newCopierClient = newCopierClient;
+        this.timeout = timeout;
+    }
+
+    MillraceClient client() {
+        return client;
+    }
+
+    /** Returns a client that holds a version of the role, and closes that of the previous version. */
+    MillraceClient copierClient(long version) {
+        if (copierClient == null || copierVersion != version) {
+            close();
+            copierClient = newCopierClient.apply(version);
+            copierVersion = version;
+        }
+        return copierClient;
+    }
+
+    @Override
+    public String address() {
+        if (address.isEmpty()) {
+            address = client.admin().describeCluster().brokers().stream()
+                    .limit(ADDRESSES_MAX)
+                    .map(broker -> broker.address().toString())
+                    .collect(Collectors.joining(","));
+        }
+        return address;
+    }
+
+    @Override
+    public Status describe() {
+        return client.standby().describe();
+    }
+
+    @Override
+    public void changeRole(ClusterRole next) {
+        client.standby().changeRole(next);
+    }
+
+    @Override
+    public Map<TopicPartition, LogBounds> seal(long version, List<SealTarget> targets) {
+        return client.standby().seal(version, targets);
+    }
+
+    @Override
+    public Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets) {
+        Map<TopicPartition, LogBounds> bounds = new HashMap<>();
+        List<SealTarget> open = new ArrayList<>(targets);
+        for (long start = System.nanoTime(); System.nanoTime() - start < timeout.toNanos(); ) {
+            Map<TopicPartition, LogBounds> sealed = seal(version, open);
+            bounds.putAll(sealed);
+            open.removeIf(it -> isStable(Objects.requireNonNull(sealed.get(it.partition()))));
+            // A commit that has reached its partitions may not have reached its groups yet.
+            boolean isCommitting = false;
+            for (TransactionDescription transaction : client.admin().listTransactions()) {
+                isCommitting |= transaction.state() == TransactionDescription.State.PREPARE_COMMIT;
+                if (transaction.state() == TransactionDescription.State.ONGOING && !open.isEmpty()) {
+                    abort(transaction.transactionalId());
+                }
+            }
+            if (open.isEmpty() && !isCommitting) {
+                return bounds;
+            }
+            StandbySession.sleep(Duration.ofMillis(50));
+        }
+        throw new CliException(
+                "the transactions of the old primary did not end in time; see 'millrace transaction list'");
+    }
+
+    private static boolean isStable(LogBounds bounds) {
+        return bounds.lastStable() == bounds.highWatermark();
+    }
+
+    private void abort(String transactionalId) {
+        try {
+            client.admin().abortTransaction(transactionalId);
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.INVALID_TRANSACTION_STATE) { // Its producer has just ended it.
+                throw e;
+            }
+        }
+    }
+
+    @Override
+    public LogBounds bounds(TopicPartition partition) {
+        return client.backups().bounds(partition);
+    }
+
+    @Override
+    public Set<String> compactedTopics() {
+        return client.admin().listTopics(false).stream()
+                .filter(topic ->
+                        topic.configs().getOrDefault("cleanup.policy", "").contains("compact"))
+                .map(TopicDescription::name)
+                .collect(Collectors.toSet());
+    }
+
+    @Override
+    public Map<String, String> readLedger() {
+        return hasLedger() ? new MirrorLedger(client).reload() : Map.of();
+    }
+
+    @Override
+    public void writeLedger(long version, Map<String, String> changes) {
+        MirrorLedger ledger = new MirrorLedger(copierClient(version));
+        if (!hasLedger()) {
+            ledger.create(Admin.REPLICATION_FACTOR_DEFAULT);
+        }
+        ledger.reload();
+        ledger.putAll(changes);
+    }
+
+    private boolean hasLedger() {
+        return describe().topics().stream().anyMatch(topic -> topic.name().equals(MirrorLedger.TOPIC));
+    }
+
+    @Override
+    public void deleteTopic(long version, String name) {
+        copierClient(version).admin().deleteTopic(name);
+    }
+
+    @Override
+    public void reserveIds(long version) {
+        StateCopier.beforeFailover(copierClient(version));
+    }
+
+    /** Closes only the client that this object has created. */
+    @Override
+    public void close() {
+        if (copierClient != null) {
+            copierClient.close();
+        }
+    }
+}

@@ -1,0 +1,76 @@
+package io.millrace.cli.mirror;
+
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.kafka.common.Uuid;
+
+/**
+ * The entries of the {@link MirrorLedger} that say which records two clusters have in common. They are stored, so their
+ * format must not change. Pure.
+ *
+ * <pre>
+ * UUID        CLUSTER/EPOCH TOPIC_ID      the topic is a copy of that one
+ * doubt UUID  TEXT                        the copy may differ from it
+ * end UUID    EPOCH TOPIC_ID END,END,...  where the partitions ended when that epoch did; "-" if it was no copy
+ * synced      MILLIS                      a wall-clock time at which all copies were complete
+ * </pre>
+ */
+final class Lineage {
+    static final String DOUBT = "doubt ";
+    static final String END = "end ";
+    static final String SYNCED = "synced";
+
+    /** The point of divergence of a topic. Below the ends, it has the records of the source. */
+    record Divergence(UUID copy, String sourceId, List<Long> ends) {
+        String encode(long epoch) {
+            return epoch + " " + sourceId + " "
+                    + ends.stream().map(String::valueOf).collect(Collectors.joining(","));
+        }
+    }
+
+    private Lineage() {}
+
+    /** Names the primary of a standby. Copies of an earlier epoch have diverged since, so they do not match. */
+    static String originOf(ClusterRole standby) {
+        return standby.peer().clusterId() + "/" + standby.epoch();
+    }
+
+    /** Returns a UUID as Kafka's client prints it. */
+    static String topicId(UUID uuid) {
+        return new Uuid(uuid.getMostSignificantBits(), uuid.getLeastSignificantBits()).toString();
+    }
+
+    /** Returns the id of the primary's topic of which this one is a true copy. */
+    static Optional<String> sourceOf(UUID topic, ClusterRole standby, Map<String, String> ledger) {
+        String prefix = originOf(standby) + " ";
+        return Optional.ofNullable(ledger.get(topic.toString()))
+                .filter(origin -> origin.startsWith(prefix) && !ledger.containsKey(DOUBT + topic))
+                .map(origin -> origin.substring(prefix.length()));
+    }
+
+    /** Returns the divergences at the end of an epoch, by the UUID of the former copy. */
+    static Map<UUID, Divergence> divergences(long epoch, Map<String, String> ledger) {
+        Map<UUID, Divergence> found = new TreeMap<>();
+        ledger.forEach((key, value) -> {
+            if (key.startsWith(END) && value.startsWith(epoch + " ")) {
+                String[] fields = value.split(" ", 3);
+                UUID copy = UUID.fromString(key.substring(END.length()));
+                found.put(
+                        copy,
+                        new Divergence(
+                                copy,
+                                fields[1],
+                                Stream.of(fields[2].split(","))
+                                        .map(Long::valueOf)
+                                        .toList()));
+            }
+        });
+        return found;
+    }
+}

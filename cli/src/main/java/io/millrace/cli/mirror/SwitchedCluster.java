@@ -1,0 +1,41 @@
+package io.millrace.cli.mirror;
+
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** What a {@link Switchover} does to one Millrace cluster. A call with an outdated version of its role fails. */
+interface SwitchedCluster {
+    /** Returns the addresses at which the other cluster's clients and tools find this one. */
+    String address();
+
+    /** Reads the metadata linearizably. */
+    Status describe();
+
+    void changeRole(ClusterRole next);
+
+    Map<TopicPartition, LogBounds> seal(long version, List<SealTarget> targets);
+
+    /** Seals partitions, ends their open transactions, and returns their final ends. */
+    Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets);
+
+    /** Returns the current offsets without sealing, for a dry run. */
+    LogBounds bounds(TopicPartition partition);
+
+    Set<String> compactedTopics();
+
+    Map<String, String> readLedger();
+
+    /** An empty value deletes its entry. */
+    void writeLedger(long version, Map<String, String> changes);
+
+    void deleteTopic(long version, String name);
+
+    /** Skips the ids that a lost primary may have issued. */
+    void reserveIds(long version);
+}

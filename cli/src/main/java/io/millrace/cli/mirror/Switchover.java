@@ -1,0 +1,329 @@
+package io.millrace.cli.mirror;
+
+import io.millrace.cli.mirror.Lineage.Divergence;
+import io.millrace.cli.standby.FailbackExport;
+import io.millrace.cli.support.CliException;
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.standby.ClusterRole.Peer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The steps that change the roles of two clusters (decision 078). It has no state, clock or I/O of its own, so a
+ * simulation can run it. A method may be killed or paused at any call, repeated, and run beside any other. The methods
+ * named {@code check} change nothing, and throw a {@link CliException} if the switch is not possible.
+ *
+ * @param here the cluster on which the command runs
+ * @param process unique to this run of the command
+ */
+record Switchover(SwitchedCluster here, String process) {
+    /**
+     * What a failback does with the old primary's topics.
+     *
+     * @param tails the records that only the old primary has
+     * @param seals the partitions that discard their tails and continue
+     * @param origins the ledger entries that make these topics copies
+     * @param deleted the topics that cannot continue
+     */
+    record FailbackPlan(
+            List<FailbackExport.Range> tails,
+            List<SealTarget> seals,
+            Map<String, String> origins,
+            List<String> deleted) {}
+
+    /** Returns the role with which this process becomes the copier. A Kafka has the initial role. */
+    ClusterRole checkStart(Status own, Peer source, ClusterRole sourceRole) {
+        ClusterRole role = own.role();
+        refuseIf(
+                own.clusterId().equals(source.clusterId()),
+                "--from names this cluster; name the standby with --bootstrap-server");
+        if (role.version() == 0) {
+            refuseIf(!sourceRole.acceptsWrites(), source + " is not a primary; check the direction");
+            refuseIf(
+                    !topicsOf(own).isEmpty(),
+                    "this cluster has topics, and only an empty one can become a standby; check the direction."
+                            + " For an old primary, use 'millrace standby failback'");
+        } else {
+            requireKind(role, Kind.STANDBY);
+            checkSource(role, source, sourceRole);
+        }
+        return role.next(Kind.STANDBY, process).withPeer(source).withEpoch(sourceRole.epoch());
+    }
+
+    /** Checks that a standby may copy from a cluster. */
+    static void checkSource(ClusterRole standby, Peer source, ClusterRole sourceRole) {
+        refuseIf(
+                !standby.peer().clusterId().equals(source.clusterId()),
+                "this cluster is a standby of " + standby.peer() + ", not of " + source);
+        refuseIf(
+                sourceRole.epoch() != standby.epoch(),
+                source + " has switched with another cluster; this standby must be rebuilt");
+    }
+
+    /**
+     * Makes the primary read-only, drains it, and makes this cluster the primary.
+     *
+     * @param held the version that this process has made
+     * @param drain copies the primary's topics up to the given ends, and then its state
+     */
+    void promote(
+            ClusterRole held,
+            SwitchedCluster primary,
+            BiConsumer<List<TopicIdentity>, Map<TopicPartition, Long>> drain) {
+        Peer self = new Peer(here.describe().clusterId(), here.address());
+        Status old = primary.describe();
+        checkSource(held, new Peer(old.clusterId(), primary.address()), old.role());
+        // Also if it is demoted already. The new version makes a concurrent resume fail.
+        ClusterRole demoted = old.role().next(Kind.DEMOTED, process).withPeer(self);
+        primary.changeRole(demoted);
+        List<TopicIdentity> topics = topicsOf(primary.describe());
+        drain.accept(topics, endsOf(primary.sealAndEndTransactions(demoted.version(), plainSeals(topics))));
+        becomePrimary(held, 0);
+    }
+
+    /** Undoes a promotion that has not passed the point of no return. Without the standby, it cannot check that. */
+    void resume(Optional<SwitchedCluster> standby, boolean dryRun) {
+        ClusterRole role = here.describe().role();
+        if (role.acceptsWrites()) {
+            return;
+        }
+        requireKind(role, Kind.DEMOTED);
+        if (standby.isPresent()) {
+            Status other = standby.get().describe();
+            refuseIf(
+                    !other.clusterId().equals(role.peer().clusterId()),
+                    "this cluster was demoted by " + role.peer() + ", not by " + other.clusterId());
+            refuseIf(
+                    other.role().kind() != Kind.STANDBY,
+                    role.peer() + " is no longer a standby; use 'millrace standby failback'");
+            if (!dryRun) {
+                standby.get().changeRole(other.role().next(Kind.STANDBY, process)); // A running promotion now fails.
+            }
+        }
+        if (!dryRun) {
+            here.changeRole(role.next(Kind.PRIMARY, process));
+        }
+    }
+
+    /**
+     * Makes this cluster the primary, or finishes an earlier attempt with that attempt's gap.
+     *
+     * @return the offset at which each copy has ended
+     */
+    Map<TopicPartition, Long> becomePrimary(ClusterRole current, long offsetGap) {
+        ClusterRole role = current.kind() == Kind.PROMOTING
+                ? current
+                : current.next(Kind.PROMOTING, process).withOffsetGap(offsetGap);
+        here.changeRole(role);
+        List<TopicIdentity> topics = topicsOf(here.describe());
+        Map<TopicPartition, Long> ends = endsOf(here.seal(role.version(), plainSeals(topics)));
+        // Read after the seal. If another attempt has added a gap to these ends, it has recorded the true ones before.
+        Map<String, String> ledger = here.readLedger();
+        Map<UUID, Divergence> recorded = Lineage.divergences(role.epoch(), ledger);
+        Map<String, String> changes = new TreeMap<>();
+        for (TopicIdentity topic : topics) {
+            if (!recorded.containsKey(topic.uuid())) {
+                var added = new Divergence(
+                        topic.uuid(),
+                        Lineage.sourceOf(topic.uuid(), role, ledger).orElse("-"),
+                        partitionsOf(topic).map(it -> ends.getOrDefault(it, 0L)).toList());
+                changes.put(Lineage.END + topic.uuid(), added.encode(role.epoch()));
+            }
+        }
+        here.writeLedger(role.version(), changes);
+        ends.putAll(recordedEnds(topics, recorded));
+        if (role.offsetGap() > 0) {
+            here.reserveIds(role.version());
+            List<SealTarget> gaps = new ArrayList<>();
+            ends.forEach((partition, end) ->
+                    gaps.add(new SealTarget(partition, end + role.offsetGap(), end + role.offsetGap())));
+            here.seal(role.version(), gaps);
+        }
+        here.changeRole(role.next(Kind.PRIMARY, process).withEpoch(role.epoch() + 1));
+        return ends;
+    }
+
+    /** Returns the recorded ends of these topics. */
+    static Map<TopicPartition, Long> recordedEnds(List<TopicIdentity> topics, Map<UUID, Divergence> recorded) {
+        Map<TopicPartition, Long> ends = new LinkedHashMap<>();
+        for (TopicIdentity topic : topics) {
+            Divergence found = recorded.get(topic.uuid());
+            for (int i = 0; found != null && i < found.ends().size(); i++) {
+                ends.put(new TopicPartition(topic.name(), i), found.ends().get(i));
+            }
+        }
+        return ends;
+    }
+
+    /** Makes the cluster that this one has replaced read-only, unless it already is. */
+    void demote(SwitchedCluster replaced) {
+        Status own = here.describe();
+        Status old = replaced.describe();
+        refuseIf(
+                !old.clusterId().equals(own.role().peer().clusterId()),
+                "this cluster has replaced " + own.role().peer() + ", not cluster " + old.clusterId());
+        if (old.role().acceptsWrites() && old.role().epoch() < own.role().epoch()) {
+            replaced.changeRole(
+                    old.role().next(Kind.DEMOTED, process).withPeer(new Peer(own.clusterId(), here.address())));
+        }
+    }
+
+    /**
+     * Makes this cluster a standby of the one that has replaced it.
+     *
+     * @param export saves the tails durably, or throws. It is not called if an earlier attempt has done that.
+     */
+    void failBack(SwitchedCluster primary, Consumer<FailbackPlan> export, boolean dryRun) {
+        Status own = here.describe();
+        Status other = primary.describe();
+        checkFailback(own, other);
+        ClusterRole role = own.role();
+        Peer peer = new Peer(other.clusterId(), primary.address());
+        if (role.kind() == Kind.STANDBY) {
+            return;
+        } else if (dryRun) {
+            export.accept(planFailback(topicsOf(own), currentEnds(own), other, primary.readLedger()));
+            return;
+        } else if (role.acceptsWrites()) {
+            role = role.next(Kind.DEMOTED, process).withPeer(peer);
+            here.changeRole(role);
+        }
+        List<TopicIdentity> topics = topicsOf(here.describe());
+        Map<TopicPartition, Long> ends = endsOf(here.sealAndEndTransactions(role.version(), plainSeals(topics)));
+        FailbackPlan plan = planFailback(topics, ends, other, primary.readLedger());
+        if (role.kind() == Kind.DEMOTED) {
+            export.accept(plan);
+            role = role.next(Kind.FAILING_BACK, process)
+                    .withPeer(peer)
+                    .withEpoch(other.role().epoch())
+                    .withOffsetGap(other.role().offsetGap());
+            here.changeRole(role);
+        }
+        here.seal(role.version(), plan.seals());
+        here.writeLedger(role.version(), plan.origins());
+        for (String topic : plan.deleted()) {
+            here.deleteTopic(role.version(), topic);
+        }
+        here.changeRole(role.next(Kind.STANDBY, process));
+    }
+
+    private static void checkFailback(Status own, Status other) {
+        ClusterRole role = own.role();
+        boolean hasJoined = role.kind() == Kind.FAILING_BACK || role.kind() == Kind.STANDBY;
+        refuseIf(
+                role.kind() == Kind.PROMOTING
+                        || !other.role().acceptsWrites()
+                        || !other.role().peer().clusterId().equals(own.clusterId())
+                        || other.role().epoch() != role.epoch() + (hasJoined ? 0 : 1),
+                "cluster " + other.clusterId() + " (" + describe(other.role()) + ") has not replaced this one ("
+                        + describe(role) + "). Run the failback on the old primary, and name the new one with --from");
+    }
+
+    private FailbackPlan planFailback(
+            List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, Map<String, String> ledger) {
+        Map<String, Divergence> bySource = new HashMap<>();
+        Lineage.divergences(primary.role().epoch() - 1, ledger).values().forEach(it -> bySource.put(it.sourceId(), it));
+        Set<String> compacted = here.compactedTopics();
+        long gap = primary.role().offsetGap();
+        String origin = Lineage.originOf(primary.role().withPeer(new Peer(primary.clusterId(), "")));
+        var plan = new FailbackPlan(new ArrayList<>(), new ArrayList<>(), new TreeMap<>(), new ArrayList<>());
+        plan.origins().put(Lineage.SYNCED, ledger.getOrDefault(Lineage.SYNCED, ""));
+        for (TopicIdentity topic : topics) {
+            Divergence divergence = bySource.get(Lineage.topicId(topic.uuid()));
+            List<Long> common = divergence == null ? List.of() : divergence.ends();
+            // The records of a compacted tail may have replaced common ones.
+            long tailMax = compacted.contains(topic.name()) ? 0 : gap;
+            List<SealTarget> seals = new ArrayList<>();
+            for (TopicPartition partition : partitionsOf(topic).toList()) {
+                long from = partition.partition() < common.size() ? common.get(partition.partition()) : 0;
+                long end = ends.getOrDefault(partition, 0L);
+                if (end > from) {
+                    plan.tails().add(new FailbackExport.Range(partition, from, end));
+                }
+                if (end >= from && end - from <= tailMax) {
+                    seals.add(new SealTarget(partition, end > from ? from : from + gap, from + gap));
+                }
+            }
+            if (divergence != null && seals.size() == topic.partitions() && common.size() == topic.partitions()) {
+                plan.seals().addAll(seals);
+                plan.origins().put(topic.uuid().toString(), origin + " " + Lineage.topicId(divergence.copy()));
+                plan.origins().put(Lineage.DOUBT + topic.uuid(), "");
+            } else {
+                plan.deleted().add(topic.name());
+            }
+        }
+        return plan;
+    }
+
+    /** Returns where the logs end now, for a dry run. */
+    Map<TopicPartition, Long> currentEnds(Status own) {
+        return topicsOf(own).stream()
+                .flatMap(Switchover::partitionsOf)
+                .collect(Collectors.toMap(it -> it, it -> here.bounds(it).highWatermark()));
+    }
+
+    static List<TopicIdentity> topicsOf(Status cluster) {
+        return cluster.topics().stream()
+                .filter(topic -> !topic.name().equals(MirrorLedger.TOPIC))
+                .toList();
+    }
+
+    private static Stream<TopicPartition> partitionsOf(TopicIdentity topic) {
+        return IntStream.range(0, topic.partitions()).mapToObj(number -> new TopicPartition(topic.name(), number));
+    }
+
+    private static List<SealTarget> plainSeals(List<TopicIdentity> topics) {
+        return topics.stream()
+                .flatMap(Switchover::partitionsOf)
+                .map(partition -> new SealTarget(partition, 0, 0))
+                .toList();
+    }
+
+    private static Map<TopicPartition, Long> endsOf(Map<TopicPartition, LogBounds> bounds) {
+        Map<TopicPartition, Long> ends = new LinkedHashMap<>();
+        bounds.forEach((partition, found) -> ends.put(partition, found.highWatermark()));
+        return ends;
+    }
+
+    static void requireKind(ClusterRole role, Kind... allowed) {
+        String advice =
+                switch (role.kind()) {
+                    case PRIMARY, STANDBY -> "check the direction";
+                    case PROMOTING -> "finish the switch with 'millrace standby failover'";
+                    case DEMOTED ->
+                        "use 'millrace standby failback', or 'millrace standby resume' if it was not replaced";
+                    case FAILING_BACK -> "repeat 'millrace standby failback'";
+                };
+        refuseIf(
+                !List.of(allowed).contains(role.kind()),
+                "this cluster has the role " + describe(role) + ", not " + allowed[0] + "; " + advice);
+    }
+
+    private static String describe(ClusterRole role) {
+        return role.kind() + " in epoch " + role.epoch();
+    }
+
+    static void refuseIf(boolean condition, String problem) {
+        if (condition) {
+            throw new CliException(problem);
+        }
+    }
+}
