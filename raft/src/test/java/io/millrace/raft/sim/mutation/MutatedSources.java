@@ -25,14 +25,14 @@ import javax.tools.ToolProvider;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A class loader that reloads four modules with patched production code. The sources are
+ * A class loader that reloads the simulated packages with patched production code. The sources are
  * patched and compiled in memory, so the shipped code needs no hooks for planting bugs.
  */
 public final class MutatedSources extends ClassLoader {
     private static final List<String> RELOADED_PACKAGES =
-            List.of("io.millrace.raft.", "io.millrace.partition.", "io.millrace.controller.", "io.millrace.tiering.");
+            List.of("io.millrace.raft.", "io.millrace.partition.", "io.millrace.controller.", "io.millrace.tiering.", "io.millrace.cli.mirror.");
     /** The module directories, from the root of the checkout. */
-    private static final List<String> MODULES = List.of("raft", "partition/replica", "controller", "partition/tiering");
+    private static final List<String> MODULES = List.of("raft", "partition/replica", "controller", "partition/tiering", "cli");
 
     /** One text replacement in one source file. */
     public record Patch(String className, String original, String replacement) {
