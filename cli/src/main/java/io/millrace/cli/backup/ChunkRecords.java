@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /** The conversions between records and their form in a chunk. */
-final class ChunkRecords {
+public final class ChunkRecords {
     /** The field with the id of the batch's codec. {@code Record} reserves it, and version 1.0.0 did not write it. */
     private static final int CODEC_FIELD = 15;
 
@@ -30,7 +30,7 @@ final class ChunkRecords {
         return encode(stored).toBuilder().setUnknownFields(field.build()).build();
     }
 
-    static Record encode(StoredRecord stored) {
+    public static Record encode(StoredRecord stored) {
         Record.Builder record =
                 Record.newBuilder().setOffset(stored.offset()).setTimestampMillis(stored.timestampMillis());
         Optional.ofNullable(stored.key()).map(ByteStrings::wrap).ifPresent(record::setKey);
@@ -42,7 +42,7 @@ final class ChunkRecords {
         return record.build();
     }
 
-    static StoredRecord decode(Record record) {
+    public static StoredRecord decode(Record record) {
         return new StoredRecord(
                 record.getOffset(),
                 record.getTimestampMillis(),

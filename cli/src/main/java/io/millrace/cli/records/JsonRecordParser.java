@@ -11,15 +11,24 @@ import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 
 /** The parser for the lines of {@code consume --format json} and {@code log dump}. It ignores their positions. */
-final class JsonRecordParser {
+public final class JsonRecordParser {
     private static final ObjectMapper JSON = new ObjectMapper().enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
 
     private JsonRecordParser() {}
 
     static ProducerRecord parse(String topic, Bytes line, long lineNumber) {
         try {
-            JsonNode json = JSON.readTree(line.unsafeArray(), line.unsafeOffset(), line.size());
-            if (!json.has("value") && !json.has("valueBase64")) {
+            return parse(topic, JSON.readTree(line.unsafeArray(), line.unsafeOffset(), line.size()));
+} catch (IOException e) {
+            throw new CliException("stopped at line " + lineNumber + ": it is not valid JSON");
+        } catch (IllegalArgumentException e) {
+            throw new CliException("stopped at line " + lineNumber + ": " + e.getMessage());
+        }
+    }
+
+    /** Converts one parsed line, or throws an {@link IllegalArgumentException}. */
+public static ProducerRecord parse(String topic, JsonNode json) {
+if (!json.has("value") && !json.has("valueBase64")) {
                 throw new IllegalArgumentException("it has no field 'value' or 'valueBase64'");
             }
             ProducerRecord record = ProducerRecord.of(topic, bytes(json, "key"), bytes(json, "value"));
@@ -28,14 +37,9 @@ final class JsonRecordParser {
             }
             long timestampMillis = json.path("timestampMillis").asLong(-1);
             return timestampMillis < 0 ? record : record.withTimestamp(timestampMillis);
-        } catch (IOException e) {
-            throw new CliException("stopped at line " + lineNumber + ": it is not valid JSON");
-        } catch (IllegalArgumentException e) {
-            throw new CliException("stopped at line " + lineNumber + ": " + e.getMessage());
         }
-    }
 
-    private static @Nullable Bytes bytes(JsonNode json, String name) {
+private static @Nullable Bytes bytes(JsonNode json, String name) {
         if (json.hasNonNull(name + "Base64")) {
             return Bytes.wrap(
                     Base64.getDecoder().decode(json.path(name + "Base64").asText()));

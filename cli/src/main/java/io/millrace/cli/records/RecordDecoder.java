@@ -8,7 +8,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** The conversion of keys and values to JSON for display. */
-interface RecordDecoder {
+public interface RecordDecoder {
     RecordDecoder RAW = data -> Optional.empty();
 
     /** Returns one line of JSON, or empty if the data cannot be decoded. */

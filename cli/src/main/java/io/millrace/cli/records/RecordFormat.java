@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /** An output format of {@code millrace consume}. */
 @FunctionalInterface
-interface RecordFormat {
+public interface RecordFormat {
     /** Writes the record, including its terminator. */
     void write(OutputStream out, String topic, int partition, StoredRecord record) throws IOException;
 
@@ -155,7 +155,8 @@ interface RecordFormat {
         }
     }
 
-    private static void writeJson(
+    /** Writes a record with its position as one JSON object. */
+static void writeJson(
             JsonGenerator json, String topic, int partition, StoredRecord record, RecordDecoder decoder)
             throws IOException {
         json.writeStartObject();

@@ -25,6 +25,9 @@ public record CopierReport(
         List<PartitionLag> partitions,
         List<String> problems) {
     public static final int PARTITIONS_MAX = 1_000;
+    /** After this time without a report or a response, the copier or the primary counts as stopped. */
+    public static final long SILENCE_MILLIS_MAX = 30_000;
+
     private static final int PROBLEMS_MAX = 20;
     private static final int PROBLEM_LENGTH_MAX = 500;
 
