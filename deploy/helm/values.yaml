@@ -41,6 +41,22 @@ tiering:
   # An existing secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For an IAM role, use serviceAccountName.
   secretName: ""
 
+# The copier. It makes an empty cluster a standby, and copies whenever this cluster is one.
+standby:
+  # The bootstrap addresses of the other cluster. Empty turns the copier off.
+  from: ""
+  # An existing secret with client.properties for the other cluster, and the files that it names. It is mounted at
+  # /etc/millrace/peer.
+  fromSecretName: ""
+  # With security: a super user of this cluster, and an existing secret with its password under the key "password".
+  user: admin
+  passwordSecretName: ""
+  extraArgs: [] # such as [--from-cluster-id, ID]
+  javaOptions: -Xmx1g
+  resources:
+    requests: {cpu: 500m, memory: 1536Mi}
+    limits: {memory: 1536Mi}
+
 serviceAccountName: default
 
 # Further broker settings in HOCON, such as "millrace.retention-time = 7 days".

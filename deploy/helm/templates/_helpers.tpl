@@ -2,3 +2,8 @@
 {{- define "millrace.labels" -}}
 {app.kubernetes.io/name: millrace, app.kubernetes.io/instance: {{ .Release.Name | quote }}}
 {{- end }}
+
+{{/* The copier has another name, so that the selectors of the brokers do not match it. */}}
+{{- define "millrace.copierLabels" -}}
+{app.kubernetes.io/name: millrace-standby, app.kubernetes.io/instance: {{ .Release.Name | quote }}}
+{{- end }}
