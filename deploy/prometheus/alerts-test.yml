@@ -174,3 +174,24 @@ tests:
         exp_samples:
           - {labels: '{alertname="MillraceTieredStorageFailing",severity="warning",job="a"}', value: 1}
           - {labels: '{alertname="MillraceRemoteObjectDamaged",severity="critical",job="b"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_standby_lag_seconds{job="a",instance="1"}', values: 90x30}
+      - {series: 'millrace_standby_lag_seconds{job="a",instance="restarted"}', values: NaN NaN NaN NaN NaN NaN NaN}
+      - {series: 'millrace_standby_state_age_seconds{job="b"}', values: 90x30}
+      - {series: 'millrace_standby_lag_seconds{job="healthy",instance="1"}', values: 1x30}
+      - {series: 'millrace_standby_lag_seconds{job="healthy",instance="cut-off"}', values: 90x30}
+      - {series: 'millrace_standby_lag_seconds{job="primary"}', values: NaN NaN NaN NaN NaN NaN NaN}
+      - {series: 'millrace_problems{job="c",problem="STANDBY_COPIER_STOPPED"}', values: 1x30}
+      - {series: 'millrace_problems{job="healthy",problem="STANDBY_SWITCH_UNFINISHED"}', values: 1 0x30}
+    alert_rule_test:
+      - {alertname: MillraceStandbyLagging, eval_time: 4m, exp_alerts: []}
+      - {alertname: MillraceStandbyNotCopying, eval_time: 1m, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum without (alertstate, problem) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="MillraceStandbyLagging",severity="warning",job="a"}', value: 1}
+          - {labels: '{alertname="MillraceStandbyLagging",severity="warning",job="b"}', value: 1}
+          - {labels: '{alertname="MillraceStandbyNotCopying",severity="warning",job="c"}', value: 1}

@@ -126,3 +126,20 @@ groups:
         annotations:
           summary: "An object of a tiered topic is missing or corrupt, and consumers stop at it."
           description: Find the object with 'millrace cluster status', and see docs/guides/troubleshooting.md.
+
+      - alert: MillraceStandbyLagging
+        expr: >-
+          min by (job) (millrace_standby_lag_seconds) > 60 or min by (job) (millrace_standby_state_age_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby's records or positions are {{ $value | humanizeDuration }} behind the primary."
+          description: Run 'millrace standby status', and see docs/guides/troubleshooting.md.
+
+      - alert: MillraceStandbyNotCopying
+        expr: max by (job, problem) (millrace_problems{problem=~"STANDBY_.*"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster reports {{ $labels.problem }}. A failover would lose what is not copied."
+          description: Run 'millrace standby status', and see docs/guides/troubleshooting.md.

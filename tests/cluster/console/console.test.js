@@ -457,6 +457,28 @@ test('a chart shows an hour with its gaps and missing brokers', async context =>
   }
 });
 
+test('a standby shows its lag and a stopped copier, and every page says that it is read-only', async context => {
+  context.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
+  await follow('Standby');
+  await see('This cluster accepts writes');
+  assert.equal(await page.getByText('is read-only').count(), 0);
+  // The other tests need a primary. StandbyToolsTest checks these fields in the response of a real standby.
+  const partitions = [{ topic: 'orders', partition: 0, copiedEnd: 5, sourceEnd: 1239 }];
+  const json = {
+    role: { kind: 'STANDBY', epoch: 0, peerAddress: 'east:9092' },
+    reportAgeMillis: 0,
+    progress: { lagRecords: 1234, lagMillis: 120_000, caughtUp: true, partitions, problems: [PAYLOAD] },
+  };
+  await page.route('**/api/v1/standby', route => route.fulfill({ json }));
+  await see('1,234', row('orders-0'));
+  await see('2 min', region('Copier'));
+  await see(PAYLOAD);
+  Object.assign(json, { progress: undefined, reportAgeMillis: 60_000 });
+  await see('No report for 1 min');
+  await follow('Topics');
+  await see('This cluster is read-only. Its peer is at east:9092');
+});
+
 test('the theme is remembered', async () => {
   await click('Theme');
   await page.reload();

@@ -1,5 +1,7 @@
 package io.millrace.broker;
 
+import io.millrace.requests.health.StandbyHealth;
+import io.millrace.requests.health.CopierReports;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -165,6 +167,8 @@ final class ApiWiring {
                 node.tiering.storeProblem(),
                 node.tiering.leaders(),
                 node.ledPartitions));
+        StandbyHealth standby = new StandbyHealth(copierReports);
+        checks.add(() -> standby.findings(node.metadata.current().role(), NodeWiring.monotonicMillis()));
         checks.add(() -> tls.findings(Instant.now()));
         checks.add(() -> coordinators.routes.load().denied().stream()
                 .map(name -> new Finding(Problem.ROUTE_NOT_AUTHORIZED, "route " + name, "its owner lacks a right"))
@@ -224,6 +228,7 @@ final class ApiWiring {
                 lags);
         resources.metrics.registerGauges(sources);
         resources.metrics.registerTiering(node.tiering);
+        resources.metrics.registerStandby(() -> node.metadata.current().role(), copierReports);
         resources.metrics.requests().observeFilterFailures(apis.fetch()::filterFailures);
         resources.metrics.requests().observeSchemaRefusals(apis.produce()::schemaRefusals);
     }

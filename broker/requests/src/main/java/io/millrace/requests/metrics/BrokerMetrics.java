@@ -1,5 +1,7 @@
 package io.millrace.requests.metrics;
 
+import io.millrace.requests.health.CopierReports;
+import io.millrace.protocol.standby.ClusterRole;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
@@ -108,7 +110,11 @@ public final class BrokerMetrics implements AutoCloseable {
         new TieringMeters(registry, tiering).register();
     }
 
-    public void registerRoutes(RouteCoordinator routes) {
+    public void registerStandby(Supplier<ClusterRole> role, CopierReports reports) {
+new StandbyMeters(registry, role, reports).register();
+}
+
+public void registerRoutes(RouteCoordinator routes) {
         RouteMeters.register(registry, routes);
     }
 

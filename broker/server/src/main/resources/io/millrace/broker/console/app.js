@@ -12,6 +12,7 @@ import { Queues } from './pages/queues.js';
 import { Routes } from './pages/routes.js';
 import { Schemas } from './pages/schemas.js';
 import { Security } from './pages/security.js';
+import { ReadOnlyHint, Standby } from './pages/standby.js';
 import { Topics } from './pages/topics.js';
 import { Topology } from './pages/topology.js';
 import { Trace } from './pages/trace.js';
@@ -28,6 +29,7 @@ const SECTIONS = [
   ['transactions', 'Transactions', Transactions],
   ['trace', 'Trace a message', Trace],
   ['operations', 'Operations', Operations],
+  ['standby', 'Standby', Standby],
   ['security', 'Users and ACLs', Security],
 ];
 
@@ -98,6 +100,7 @@ function Shell({ identity }) {
       </aside>
       <main ref=${main} tabindex="-1">
         ${status.error?.status === 0 && status.data?.brokers.length > 1 && html`<${OtherBrokers} ...${status.data} />`}
+        <${ReadOnlyHint} role=${status.data?.role} />
         <${Content} key=${path} ...${{ section, segments, search, status, identity }} />
       </main>
       <${Toast} />

@@ -2,13 +2,13 @@
 import { get } from './api.js';
 
 export async function loadStatus() {
-  const [cluster, { brokers: reports }] = await Promise.all([get('brokers'), get('status')]);
+  const [cluster, { brokers: reports }, { role }] = await Promise.all([get('brokers'), get('status'), get('standby')]);
   const problems = mergeProblems(reports);
   const lags = reports.flatMap(report => report.lags);
   const silent = cluster.brokers.filter(({ id, alive }) => alive && !reports.some(one => one.health.brokerId === id));
   const isComplete = reports.length >= cluster.brokers.length;
   const health = problems[0]?.severity ?? (isComplete ? 'HEALTHY' : 'WARNING');
-  return { ...cluster, reports, problems, lags, silent, health };
+  return { ...cluster, reports, problems, lags, silent, health, role };
 }
 
 /** Combines the brokers' reports of each problem, the critical ones first. */

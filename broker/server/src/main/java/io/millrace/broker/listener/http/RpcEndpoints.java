@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.http;
 
+import io.millrace.protocol.v1.StandbyServiceGrpc;
 import static io.millrace.broker.listener.http.Transcoder.rpc;
 
 import io.millrace.protocol.security.Operation;
@@ -119,7 +120,8 @@ final class RpcEndpoints {
                 rpc(SecurityServiceGrpc.getCheckAclMethod(), security::checkAcl),
                 rpc(SecurityServiceGrpc.getAlterQuotaMethod(), security::alterQuota)
                         .guardedBy(mayConfigure),
-                rpc(TraceServiceGrpc.getListShareMessagesMethod(), (request, caller) -> apis.traces()
+                rpc(StandbyServiceGrpc.getDescribeStandbyMethod(), apis.standby()::describeStandby),
+rpc(TraceServiceGrpc.getListShareMessagesMethod(), (request, caller) -> apis.traces()
                         .listShareMessages(
                                 request.toBuilder()
                                         .setLimit(TraceApi.MESSAGES_MAX)
