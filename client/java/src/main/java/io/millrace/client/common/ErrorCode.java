@@ -193,7 +193,7 @@ public enum ErrorCode {
     /** An open transaction has an offset for one of the partitions. Metadata: {@code group}. */
     UNSTABLE_OFFSETS(Effect.NOT_APPLIED),
     /** The scheduled message never existed, or finished so long ago that its outcome is no longer known. */
-    UNKNOWN_SCHEDULED_MESSAGE(Effect.NOT_APPLIED),
+    UNKNOWN_SCHEDULED_MESSAGE(Effect.REFUSED),
     /** The number of pending messages has reached the broker setting {@code millrace.scheduler.max-pending}. */
     TOO_MANY_SCHEDULED_MESSAGES(Effect.NOT_APPLIED),
     /** The route does not exist. Metadata: {@code route}. */
