@@ -46,7 +46,7 @@ groups:
       - alert: MillraceHealthProblem
         expr: >
           max by (job, problem)
-          (millrace_problems{problem!~"BROKER_.*|CAPACITY_LOW|NO_LEADER|REMOTE_.*|UNDER_REPLICATED"}) > 0
+          (millrace_problems{problem!~"BROKER_.*|CAPACITY_LOW|NO_LEADER|REMOTE_.*|STANDBY_.*|UNDER_REPLICATED"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

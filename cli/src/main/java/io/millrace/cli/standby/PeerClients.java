@@ -50,8 +50,7 @@ public final class PeerClients {
         try {
             return Optional.of(open(properties, timeout));
         } catch (MillraceException e) {
-            boolean mayBeKafka = e.errorCode().isConnectionError() || e.errorCode() == ErrorCode.PROTOCOL_MISMATCH;
-            if (!mayBeKafka || "tls_required".equals(e.metadata().get("problem"))) {
+            if (!e.errorCode().isConnectionError() || "tls_required".equals(e.metadata().get("problem"))) {
                 throw explain(addresses, e);
             }
             failure = e;
@@ -133,7 +132,7 @@ public final class PeerClients {
     }
 
     /**
-     * Millrace advertises a single level of {@code metadata.version}. Kafka advertises a range, or none with ZooKeeper.
+     * Since 2.0, Millrace supports {@code transaction.version} only from level 2. Kafka lacks it, or starts at 0.
      * The request needs no permission.
      */
     static boolean isKafka(Properties properties, Duration timeout) {
@@ -144,8 +143,8 @@ public final class PeerClients {
         Admin admin = Admin.create(properties);
         try {
             var levels = admin.describeFeatures(options).featureMetadata().toCompletionStage().toCompletableFuture().join()
-                    .supportedFeatures().get("metadata.version");
-            return levels == null || levels.minVersion() < levels.maxVersion();
+                    .supportedFeatures().get("transaction.version");
+            return levels == null || levels.minVersion() < 2;
         } finally {
             admin.close(Duration.ZERO);
         }

@@ -16,6 +16,7 @@ final class ScheduledIds {
     private final Set<String> unfinished = new HashSet<>();
 
     private String topic = "";
+private boolean topicExists;
 
     ScheduledIds(MillraceClient cluster) {
         this.cluster = cluster;
@@ -25,10 +26,12 @@ final class ScheduledIds {
         try {
             if (!message.getTopic().equals(topic)) {
                 topic = message.getTopic();
-                unfinished.clear();
+                topicExists = false;
+unfinished.clear();
                 cluster.scheduler().list(topic, Integer.MAX_VALUE).forEach(listed -> unfinished.add(listed.id()));
+topicExists = true;
             }
-            return unfinished.contains(message.getId()) || cluster.scheduler().describe(message.getId(), false).state() != State.LOST;
+            return unfinished.contains(message.getId()) || (topicExists && cluster.scheduler().describe(message.getId(), false).state() != State.LOST);
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.UNKNOWN_SCHEDULED_MESSAGE && e.errorCode() != ErrorCode.UNKNOWN_TOPIC) {
                 throw e;

@@ -281,6 +281,7 @@ class CliWithBrokersTest {
                 "cluster status",
                 "cluster features",
                 "cluster stalled-writes",
+                "standby status",
                 "cluster voters list",
                 "context list",
                 "whoami",

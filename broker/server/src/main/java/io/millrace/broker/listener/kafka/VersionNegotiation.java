@@ -30,7 +30,7 @@ final class VersionNegotiation {
     /**
      * The features, at the levels of Kafka 4.4. Tools derive Kafka's version from {@code metadata.version}. Java clients
      * use the transaction protocol of KIP-890 only at level 2. The CLI's {@code PeerClients} recognizes a Millrace
-     * because it supports a single level of {@code metadata.version}.
+     * because it supports no lower level of that feature.
      */
     private static final SortedMap<String, Short> FEATURES = new TreeMap<>(Map.of(
             "metadata.version",
