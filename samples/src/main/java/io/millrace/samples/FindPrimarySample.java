@@ -15,7 +15,10 @@ public final class FindPrimarySample {
         long epoch = -1;
         // Repeat this search when a write fails with NOT_PRIMARY, or when the primary stays unreachable.
         for (String cluster : args.length > 0 ? List.of(args) : List.of(Sample.bootstrap(args))) {
-            try (MillraceClient client = MillraceClient.builder().bootstrap(cluster).firstContactTimeout(Duration.ofSeconds(3)).build()) {
+            try (MillraceClient client = MillraceClient.builder()
+                    .bootstrap(cluster)
+                    .firstContactTimeout(Duration.ofSeconds(3))
+                    .build()) {
                 ClusterRole role = client.standby().status().role();
                 // A primary that was cut off during a failover still accepts writes, but has the lower epoch.
                 if (role.acceptsWrites() && role.epoch() > epoch) {

@@ -1,7 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.requests.health.StandbyHealth;
-import io.millrace.requests.health.CopierReports;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -26,6 +24,7 @@ import io.millrace.requests.health.HealthMonitor;
 import io.millrace.requests.health.HealthService;
 import io.millrace.requests.health.Problem;
 import io.millrace.requests.health.Readiness;
+import io.millrace.requests.health.StandbyHealth;
 import io.millrace.requests.health.TieringHealth;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metrics.BrokerGauges;

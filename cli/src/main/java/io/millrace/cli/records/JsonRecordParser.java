@@ -19,7 +19,7 @@ public final class JsonRecordParser {
     static ProducerRecord parse(String topic, Bytes line, long lineNumber) {
         try {
             return parse(topic, JSON.readTree(line.unsafeArray(), line.unsafeOffset(), line.size()));
-} catch (IOException e) {
+        } catch (IOException e) {
             throw new CliException("stopped at line " + lineNumber + ": it is not valid JSON");
         } catch (IllegalArgumentException e) {
             throw new CliException("stopped at line " + lineNumber + ": " + e.getMessage());
@@ -27,19 +27,19 @@ public final class JsonRecordParser {
     }
 
     /** Converts one parsed line, or throws an {@link IllegalArgumentException}. */
-public static ProducerRecord parse(String topic, JsonNode json) {
-if (!json.has("value") && !json.has("valueBase64")) {
-                throw new IllegalArgumentException("it has no field 'value' or 'valueBase64'");
-            }
-            ProducerRecord record = ProducerRecord.of(topic, bytes(json, "key"), bytes(json, "value"));
-            for (JsonNode header : json.path("headers")) {
-                record = record.withHeader(header.required("key").asText(), bytes(header, "value"));
-            }
-            long timestampMillis = json.path("timestampMillis").asLong(-1);
-            return timestampMillis < 0 ? record : record.withTimestamp(timestampMillis);
+    public static ProducerRecord parse(String topic, JsonNode json) {
+        if (!json.has("value") && !json.has("valueBase64")) {
+            throw new IllegalArgumentException("it has no field 'value' or 'valueBase64'");
         }
+        ProducerRecord record = ProducerRecord.of(topic, bytes(json, "key"), bytes(json, "value"));
+        for (JsonNode header : json.path("headers")) {
+            record = record.withHeader(header.required("key").asText(), bytes(header, "value"));
+        }
+        long timestampMillis = json.path("timestampMillis").asLong(-1);
+        return timestampMillis < 0 ? record : record.withTimestamp(timestampMillis);
+    }
 
-private static @Nullable Bytes bytes(JsonNode json, String name) {
+    private static @Nullable Bytes bytes(JsonNode json, String name) {
         if (json.hasNonNull(name + "Base64")) {
             return Bytes.wrap(
                     Base64.getDecoder().decode(json.path(name + "Base64").asText()));

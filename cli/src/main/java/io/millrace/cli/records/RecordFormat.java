@@ -156,8 +156,7 @@ public interface RecordFormat {
     }
 
     /** Writes a record with its position as one JSON object. */
-static void writeJson(
-            JsonGenerator json, String topic, int partition, StoredRecord record, RecordDecoder decoder)
+    static void writeJson(JsonGenerator json, String topic, int partition, StoredRecord record, RecordDecoder decoder)
             throws IOException {
         json.writeStartObject();
         json.writeStringField("topic", topic);

@@ -40,19 +40,28 @@ import java.util.function.Consumer;
 final class ExportFormat {
     /** A record can be longer than Jackson's default limit. */
     private static final ObjectMapper JSON = new ObjectMapper(JsonFactory.builder()
-            .streamReadConstraints(StreamReadConstraints.builder().maxStringLength(Integer.MAX_VALUE).build()).build())
-            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS, DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
+                    .streamReadConstraints(StreamReadConstraints.builder()
+                            .maxStringLength(Integer.MAX_VALUE)
+                            .build())
+                    .build())
+            .enable(
+                    DeserializationFeature.FAIL_ON_TRAILING_TOKENS,
+                    DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
 
     record Schema(SchemaVersion version, SchemaSource source) {}
 
     private ExportFormat() {}
 
     static String line(Schema schema) {
-        return JsonObject.of("type", "schema").with("version", schema.version()).with("source", schema.source()).line();
+        return JsonObject.of("type", "schema")
+                .with("version", schema.version())
+                .with("source", schema.source())
+                .line();
     }
 
     static String line(TopicPartition partition, StoredRecord record) {
-        return Json.line(out -> RecordFormat.writeJson(out, partition.topic(), partition.partition(), record, RecordDecoder.RAW));
+        return Json.line(out ->
+                RecordFormat.writeJson(out, partition.topic(), partition.partition(), record, RecordDecoder.RAW));
     }
 
     /** Only a half message that still needs a decision keeps its producer group. */
@@ -61,8 +70,12 @@ final class ExportFormat {
         boolean undecided = message.getState() == ScheduledState.SCHEDULED_STATE_PREPARED;
         return Json.line(out -> {
             out.writeStartObject();
-            JsonObject.of("type", "scheduled").with("id", message.getId()).withAll(new TopicPartition(message.getTopic(), message.getPartition()))
-                    .with("deliverAtMillis", message.getDeliverAtMillis()).with("producerGroup", undecided ? message.getProducerGroup() : "").writeFields(out);
+            JsonObject.of("type", "scheduled")
+                    .with("id", message.getId())
+                    .withAll(new TopicPartition(message.getTopic(), message.getPartition()))
+                    .with("deliverAtMillis", message.getDeliverAtMillis())
+                    .with("producerGroup", undecided ? message.getProducerGroup() : "")
+                    .writeFields(out);
             RecordFormat.writeContent(out, record.key(), record.value(), record.headers(), RecordDecoder.RAW);
             out.writeEndObject();
         });
@@ -73,7 +86,11 @@ final class ExportFormat {
     }
 
     /** Visits the items in order. Throws a {@link CliException} at an invalid line, or at an early end. */
-    static void read(Path file, Consumer<Schema> schemas, Consumer<ProducerRecord> records, Consumer<ScheduledMessage> scheduled) {
+    static void read(
+            Path file,
+            Consumer<Schema> schemas,
+            Consumer<ProducerRecord> records,
+            Consumer<ScheduledMessage> scheduled) {
         long items = 0;
         try (BufferedReader in = Files.newBufferedReader(file)) {
             for (String line = in.readLine(); line != null; line = in.readLine(), items++) {
@@ -81,11 +98,14 @@ final class ExportFormat {
                 switch (json.path("type").asText()) {
                     case "" -> records.accept(recordOf(json));
                     case "scheduled" -> scheduled.accept(scheduledOf(json));
-                    case "schema" -> schemas.accept(new Schema(JSON.treeToValue(json.required("version"), SchemaVersion.class),
-                            JSON.treeToValue(json.required("source"), SchemaSource.class)));
+                    case "schema" ->
+                        schemas.accept(new Schema(
+                                JSON.treeToValue(json.required("version"), SchemaVersion.class),
+                                JSON.treeToValue(json.required("source"), SchemaSource.class)));
                     case "end" -> {
                         if (json.required("items").asLong() != items || in.readLine() != null) {
-                            throw new IllegalArgumentException("it must be the last line, and count " + items + " items");
+                            throw new IllegalArgumentException(
+                                    "it must be the last line, and count " + items + " items");
                         }
                         return;
                     }
@@ -102,14 +122,19 @@ final class ExportFormat {
     }
 
     private static ProducerRecord recordOf(JsonNode json) {
-        return JsonRecordParser.parse(json.required("topic").asText(), json).withPartition(json.required("partition").asInt(-1));
+        return JsonRecordParser.parse(json.required("topic").asText(), json)
+                .withPartition(json.required("partition").asInt(-1));
     }
 
     private static ScheduledMessage scheduledOf(JsonNode json) {
         ProducerRecord record = recordOf(json);
-        return ScheduledMessage.newBuilder().setId(json.required("id").asText()).setTopic(record.topic())
-                .setPartition(json.required("partition").asInt()).setDeliverAtMillis(json.required("deliverAtMillis").asLong())
+        return ScheduledMessage.newBuilder()
+                .setId(json.required("id").asText())
+                .setTopic(record.topic())
+                .setPartition(json.required("partition").asInt())
+                .setDeliverAtMillis(json.required("deliverAtMillis").asLong())
                 .setProducerGroup(json.required("producerGroup").asText())
-                .setRecord(ChunkRecords.encode(new StoredRecord(0, 0, record.key(), record.value(), record.headers()))).build();
+                .setRecord(ChunkRecords.encode(new StoredRecord(0, 0, record.key(), record.value(), record.headers())))
+                .build();
     }
 }

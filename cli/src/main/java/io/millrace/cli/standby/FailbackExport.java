@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * gives the same bytes, so a repeated command recognizes its own file.
  */
 public final class FailbackExport {
-    private static final FetchOptions FETCH = FetchOptions.DEFAULT.withWaitMax(Duration.ZERO).withLinearizable(true);
+    private static final FetchOptions FETCH =
+            FetchOptions.DEFAULT.withWaitMax(Duration.ZERO).withLinearizable(true);
     static final int ITEMS_PER_PROGRESS_LINE = 100_000;
 
     /** The offsets from {@code from} up to, but without, {@code until}. They may extend beyond the log on both sides. */
@@ -49,7 +50,8 @@ public final class FailbackExport {
 
     private long items;
 
-    private FailbackExport(MillraceClient oldPrimary, MillraceClient newPrimary, Console console, @Nullable Writer out) {
+    private FailbackExport(
+            MillraceClient oldPrimary, MillraceClient newPrimary, Console console, @Nullable Writer out) {
         this.oldPrimary = oldPrimary;
         this.newPrimary = newPrimary;
         this.console = console;
@@ -62,7 +64,12 @@ public final class FailbackExport {
      * @param file null to count only. In a range with an open transaction, the count includes uncommitted records.
      * @throws CliException if the file exists with other content, or a range has an open transaction
      */
-    public static long write(@Nullable Path file, MillraceClient oldPrimary, MillraceClient newPrimary, List<Range> tails, Console console) {
+    public static long write(
+            @Nullable Path file,
+            MillraceClient oldPrimary,
+            MillraceClient newPrimary,
+            List<Range> tails,
+            Console console) {
         if (file == null) {
             return new FailbackExport(oldPrimary, newPrimary, console, null).export(tails);
         }
@@ -76,7 +83,8 @@ public final class FailbackExport {
                     fsync(temporary);
                     Files.move(temporary, file);
                 } else if (Files.mismatch(temporary, file) >= 0) {
-                    throw new CliException(file + " exists with other content; keep it, and give --export another name");
+                    throw new CliException(
+                            file + " exists with other content; keep it, and give --export another name");
                 }
                 fsync(file); // An identical file may be a copy that is not durable yet.
                 fsync(directory);
@@ -97,10 +105,13 @@ public final class FailbackExport {
 
     private long export(List<Range> tails) {
         exportSchemas();
-        tails.stream().filter(range -> range.from() < range.until())
-                .sorted(Comparator.comparing(Range::partition).thenComparingLong(Range::from)).forEach(this::exportRecords);
+        tails.stream()
+                .filter(range -> range.from() < range.until())
+                .sorted(Comparator.comparing(Range::partition).thenComparingLong(Range::from))
+                .forEach(this::exportRecords);
         var known = new ScheduledIds(newPrimary);
-        oldPrimary.backups().exportState(entry -> scheduledOf(entry).stream().filter(message -> !known.contains(message))
+        oldPrimary.backups().exportState(entry -> scheduledOf(entry).stream()
+                .filter(message -> !known.contains(message))
                 .forEach(message -> add(() -> ExportFormat.line(message))));
         return items;
     }
@@ -128,7 +139,9 @@ public final class FailbackExport {
             long next;
             try {
                 FetchedRecords fetched = reader.fetch(position, options).join();
-                fetched.records().stream().filter(record -> record.offset() < end).forEach(record -> add(() -> ExportFormat.line(partition, record)));
+                fetched.records().stream()
+                        .filter(record -> record.offset() < end)
+                        .forEach(record -> add(() -> ExportFormat.line(partition, record)));
                 next = fetched.nextOffset();
             } catch (CompletionException e) {
                 next = oldPrimary.backups().bounds(partition).start(); // Retention can overtake the export.
@@ -137,7 +150,8 @@ public final class FailbackExport {
                 }
             }
             if (next <= position) {
-                throw new CliException("cannot export " + partition + " from offset " + position + ", because a transaction is still open; repeat the command");
+                throw new CliException("cannot export " + partition + " from offset " + position
+                        + ", because a transaction is still open; repeat the command");
             }
             position = next;
         }

@@ -50,7 +50,8 @@ public final class PeerClients {
         try {
             return Optional.of(open(properties, timeout));
         } catch (MillraceException e) {
-            if (!e.errorCode().isConnectionError() || "tls_required".equals(e.metadata().get("problem"))) {
+            if (!e.errorCode().isConnectionError()
+                    || "tls_required".equals(e.metadata().get("problem"))) {
                 throw explain(addresses, e);
             }
             failure = e;
@@ -64,9 +65,12 @@ public final class PeerClients {
         } catch (KafkaException | CompletionException e) {
             Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
             // Kafka reports a failed DNS lookup as a wrong setting.
-            if (cause instanceof RetriableException || String.valueOf(cause.getMessage()).contains("No resolvable")) {
-                throw new MillraceException(ErrorCode.CONNECTION_FAILED,
-                        "the other cluster at " + addresses + " does not respond: " + failure.getMessage(), Map.of("address", addresses));
+            if (cause instanceof RetriableException
+                    || String.valueOf(cause.getMessage()).contains("No resolvable")) {
+                throw new MillraceException(
+                        ErrorCode.CONNECTION_FAILED,
+                        "the other cluster at " + addresses + " does not respond: " + failure.getMessage(),
+                        Map.of("address", addresses));
             }
             throw explain(addresses, cause);
         }
@@ -90,7 +94,9 @@ public final class PeerClients {
     }
 
     private static MillraceClient open(Properties properties, Duration timeout) {
-        MillraceClient.Builder builder = MillraceClient.builder().bootstrap(properties.getProperty("bootstrap.servers")).timeout(timeout)
+        MillraceClient.Builder builder = MillraceClient.builder()
+                .bootstrap(properties.getProperty("bootstrap.servers"))
+                .timeout(timeout)
                 .firstContactTimeout(Duration.ofMillis(Math.min(FIRST_CONTACT_MILLIS, timeout.toMillis() / 4 + 1)));
         if (properties.containsKey("security.protocol")) {
             secure(builder, new AdminClientConfig(properties));
@@ -119,12 +125,16 @@ public final class PeerClients {
         }
         String mechanism = config.getString("sasl.mechanism");
         if (!mechanism.matches("PLAIN|SCRAM-SHA-(256|512)")) {
-            throw new IllegalArgumentException("sasl.mechanism is " + mechanism + ", but a copy of a Millrace needs PLAIN, SCRAM or a client certificate");
+            throw new IllegalArgumentException("sasl.mechanism is " + mechanism
+                    + ", but a copy of a Millrace needs PLAIN, SCRAM or a client certificate");
         } else if (!mechanism.equals("PLAIN") && !protocol.endsWith("SSL")) {
             throw new IllegalArgumentException("a copy of a Millrace would send the password unencrypted, unlike SCRAM;"
                     + " use SASL_SSL, or accept that with sasl.mechanism=PLAIN");
         }
-        Map<String, ?> login = JaasContext.loadClientContext(config.values()).configurationEntries().get(0).getOptions();
+        Map<String, ?> login = JaasContext.loadClientContext(config.values())
+                .configurationEntries()
+                .get(0)
+                .getOptions();
         if (!(login.get("username") instanceof String user && login.get("password") instanceof String password)) {
             throw new IllegalArgumentException("sasl.jaas.config needs a username and a password");
         }
@@ -142,8 +152,13 @@ public final class PeerClients {
         var options = new DescribeFeaturesOptions().timeoutMs((int) Math.min(timeout.toMillis(), Integer.MAX_VALUE));
         Admin admin = Admin.create(properties);
         try {
-            var levels = admin.describeFeatures(options).featureMetadata().toCompletionStage().toCompletableFuture().join()
-                    .supportedFeatures().get("transaction.version");
+            var levels = admin.describeFeatures(options)
+                    .featureMetadata()
+                    .toCompletionStage()
+                    .toCompletableFuture()
+                    .join()
+                    .supportedFeatures()
+                    .get("transaction.version");
             return levels == null || levels.minVersion() < 2;
         } finally {
             admin.close(Duration.ZERO);
@@ -160,7 +175,10 @@ public final class PeerClients {
                 advice = "upgrade it to Millrace 2.1 or later";
             }
         }
-        String cause = failure instanceof KafkaException && failure.getCause() != null ? ": " + failure.getCause().getMessage() : "";
-        return new CliException("cannot use the other cluster at " + addresses + ": " + failure.getMessage() + cause + "; " + advice);
+        String cause = failure instanceof KafkaException && failure.getCause() != null
+                ? ": " + failure.getCause().getMessage()
+                : "";
+        return new CliException(
+                "cannot use the other cluster at " + addresses + ": " + failure.getMessage() + cause + "; " + advice);
     }
 }

@@ -35,18 +35,24 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The {@code millrace standby replay} command. It reads the file twice, so that a damaged one changes nothing. */
-@Command(name = "replay", mixinStandardHelpOptions = true, description = {
-    "Write the export of a failback to the primary.",
-    "",
-    "Records keep their partitions, order and timestamps, and get new offsets. In a compacted topic, they replace"
-    + " newer values of their keys. Schemas and scheduled messages keep their ids.",
-    "",
-    ReplayCommand.REPEAT})
+@Command(
+        name = "replay",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Write the export of a failback to the primary.",
+            "",
+            "Records keep their partitions, order and timestamps, and get new offsets. In a compacted topic, they replace"
+                    + " newer values of their keys. Schemas and scheduled messages keep their ids.",
+            "",
+            ReplayCommand.REPEAT
+        })
 public final class ReplayCommand extends ClientCommand {
-    static final String REPEAT = "A repeated replay duplicates the records, and can duplicate delivered scheduled messages.";
+    static final String REPEAT =
+            "A repeated replay duplicates the records, and can duplicate delivered scheduled messages.";
 
     /** The buffer holds the largest record that a broker can accept. */
-    private static final ProducerSettings PRODUCER = ProducerSettings.DEFAULT.withStopOnFailure(true).withBufferBytesMax(80 << 20);
+    private static final ProducerSettings PRODUCER =
+            ProducerSettings.DEFAULT.withStopOnFailure(true).withBufferBytesMax(80 << 20);
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Parameters(paramLabel = "FILE", description = "The file that 'standby failback --export' has written.")
@@ -76,7 +82,9 @@ public final class ReplayCommand extends ClientCommand {
     @Override
     protected void run(MillraceClient client) {
         List<Schema> schemas = new ArrayList<>();
-        ExportFormat.read(file, skipSchemas ? schema -> {} : schemas::add,
+        ExportFormat.read(
+                file,
+                skipSchemas ? schema -> {} : schemas::add,
                 record -> records += select(record.topic(), Objects.requireNonNull(record.partition())) ? 1 : 0,
                 message -> scheduled += select(message.getTopic(), message.getPartition()) ? 1 : 0);
         check(client.standby().describe());
@@ -84,15 +92,22 @@ public final class ReplayCommand extends ClientCommand {
             List<String> warnings = new ArrayList<>();
             RegistrySnapshot merged = merge(RegistrySnapshot.read(client.schemas()), schemas, warnings);
             if (!dryRun) {
-                new SchemaImporter(client.schemas(), false).run(merged).forEach(skipped -> warnings.add(SchemaImporter.describeSkipped(skipped)));
+                new SchemaImporter(client.schemas(), false)
+                        .run(merged)
+                        .forEach(skipped -> warnings.add(SchemaImporter.describeSkipped(skipped)));
             }
             console.warn(warnings);
         }
         if (!dryRun) {
             replay(client);
         }
-        console.report("%s %s, %s and %s.%n%s%n".formatted(dryRun ? "Would replay" : "Replayed", Text.records(records),
-                Text.count(scheduled, "scheduled message", "scheduled messages"), Text.count(schemas.size(), "schema", "schemas"), REPEAT));
+        console.report("%s %s, %s and %s.%n%s%n"
+                .formatted(
+                        dryRun ? "Would replay" : "Replayed",
+                        Text.records(records),
+                        Text.count(scheduled, "scheduled message", "scheduled messages"),
+                        Text.count(schemas.size(), "schema", "schemas"),
+                        REPEAT));
     }
 
     private boolean select(String topic, int partition) {
@@ -104,13 +119,16 @@ public final class ReplayCommand extends ClientCommand {
 
     private void check(StandbyAdmin.Status status) {
         if (!status.role().acceptsWrites()) {
-            throw new CliException("this cluster is read-only; replay to the primary, " + status.role().peer());
+            throw new CliException("this cluster is read-only; replay to the primary, "
+                    + status.role().peer());
         }
         Map<String, Integer> missing = new TreeMap<>(needed);
-        status.topics().stream().filter(topic -> topic.partitions() >= needed.getOrDefault(topic.name(), 0)).forEach(topic -> missing.remove(topic.name()));
+        status.topics().stream()
+                .filter(topic -> topic.partitions() >= needed.getOrDefault(topic.name(), 0))
+                .forEach(topic -> missing.remove(topic.name()));
         if (!missing.isEmpty()) {
-            throw new CliException("the file needs topics with at least these partition counts: " + Text.printable(missing.toString())
-                    + "; create or enlarge them, or select others with --topics");
+            throw new CliException("the file needs topics with at least these partition counts: "
+                    + Text.printable(missing.toString()) + "; create or enlarge them, or select others with --topics");
         }
     }
 
@@ -130,16 +148,22 @@ public final class ReplayCommand extends ClientCommand {
                 renamed.putIfAbsent(it.subject(), it.subject() + ".replayed-" + it.id());
             }
         }
-        renamed.forEach((from, to) -> warnings.add(Text.printable("both clusters have added versions to " + from + ", so the exported ones go to " + to)));
-        var merged = new RegistrySnapshot(new ArrayList<>(registry.versions()), new HashMap<>(registry.schemas()), Map.of(), 0);
+        renamed.forEach((from, to) -> warnings.add(
+                Text.printable("both clusters have added versions to " + from + ", so the exported ones go to " + to)));
+        var merged = new RegistrySnapshot(
+                new ArrayList<>(registry.versions()), new HashMap<>(registry.schemas()), Map.of(), 0);
         for (Schema schema : exported) {
             SchemaVersion it = schema.version();
             String subject = renamed.getOrDefault(it.subject(), it.subject());
             List<Reference> references = schema.source().references().stream()
                     .map(used -> exportedVersions.contains(used.version() + " " + used.subject())
-                            ? new Reference(used.name(), renamed.getOrDefault(used.subject(), used.subject()), used.version()) : used).toList();
+                            ? new Reference(
+                                    used.name(), renamed.getOrDefault(used.subject(), used.subject()), used.version())
+                            : used)
+                    .toList();
             merged.versions().add(new SchemaVersion(subject, it.version(), it.id(), it.type(), it.deleted()));
-            merged.schemas().put(it.id(), new SchemaSource(it.type(), schema.source().text(), references));
+            merged.schemas()
+                    .put(it.id(), new SchemaSource(it.type(), schema.source().text(), references));
         }
         return merged;
     }
@@ -147,7 +171,8 @@ public final class ReplayCommand extends ClientCommand {
     private void replay(MillraceClient client) {
         var known = new ScheduledIds(client);
         Set<String> prepared = new HashSet<>();
-        try (Producer producer = client.newProducer(PRODUCER.withDeliveryTimeout(timeout()).withBlockMax(timeout()))) {
+        try (Producer producer =
+                client.newProducer(PRODUCER.withDeliveryTimeout(timeout()).withBlockMax(timeout()))) {
             ExportFormat.read(file, schema -> {}, record -> send(producer, record), message -> {
                 if (needed.containsKey(message.getTopic()) && !known.contains(message)) {
                     flush(producer); // A message that is due must not overtake the records.
@@ -181,7 +206,8 @@ public final class ReplayCommand extends ClientCommand {
         producer.flush();
         Throwable thrown = failure.get();
         if (thrown != null) {
-            throw new CliException("stopped after " + producer.stats().recordsAcknowledged() + " of " + Text.records(records) + ": " + thrown.getMessage() + ". " + REPEAT);
+            throw new CliException("stopped after " + producer.stats().recordsAcknowledged() + " of "
+                    + Text.records(records) + ": " + thrown.getMessage() + ". " + REPEAT);
         }
     }
 }

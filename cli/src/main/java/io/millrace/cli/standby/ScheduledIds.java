@@ -16,7 +16,7 @@ final class ScheduledIds {
     private final Set<String> unfinished = new HashSet<>();
 
     private String topic = "";
-private boolean topicExists;
+    private boolean topicExists;
 
     ScheduledIds(MillraceClient cluster) {
         this.cluster = cluster;
@@ -27,11 +27,16 @@ private boolean topicExists;
             if (!message.getTopic().equals(topic)) {
                 topic = message.getTopic();
                 topicExists = false;
-unfinished.clear();
+                unfinished.clear();
                 cluster.scheduler().list(topic, Integer.MAX_VALUE).forEach(listed -> unfinished.add(listed.id()));
-topicExists = true;
+                topicExists = true;
             }
-            return unfinished.contains(message.getId()) || (topicExists && cluster.scheduler().describe(message.getId(), false).state() != State.LOST);
+            return unfinished.contains(message.getId())
+                    || (topicExists
+                            && cluster.scheduler()
+                                            .describe(message.getId(), false)
+                                            .state()
+                                    != State.LOST);
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.UNKNOWN_SCHEDULED_MESSAGE && e.errorCode() != ErrorCode.UNKNOWN_TOPIC) {
                 throw e;

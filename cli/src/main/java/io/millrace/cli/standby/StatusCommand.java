@@ -14,7 +14,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /** The {@code millrace standby status} command. It needs nothing from the other cluster. */
-@Command(name = "status", mixinStandardHelpOptions = true, description = {"Show the role of this cluster, and the lag of a standby.", "", "Only a super user sees the partitions and the copier's problems."})
+@Command(
+        name = "status",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Show the role of this cluster, and the lag of a standby.",
+            "",
+            "Only a super user sees the partitions and the copier's problems."
+        })
 public final class StatusCommand extends ClientCommand {
     private static final int PARTITIONS_SHOWN = 10;
 
@@ -33,18 +40,29 @@ public final class StatusCommand extends ClientCommand {
 
     static String toJson(StandbyAdmin.Status status) {
         ClusterRole role = status.role();
-        return JsonObject.of("clusterId", status.clusterId()).with("role", role.kind()).with("epoch", role.epoch())
-                .with("peer", role.version() == 0 ? null : role.peer()).with("copierRunning", isCopying(status))
-                .with("reportAgeMillis", status.copier().map(report -> status.reportAge())).with("progress", status.copier()).line();
+        return JsonObject.of("clusterId", status.clusterId())
+                .with("role", role.kind())
+                .with("epoch", role.epoch())
+                .with("peer", role.version() == 0 ? null : role.peer())
+                .with("copierRunning", isCopying(status))
+                .with("reportAgeMillis", status.copier().map(report -> status.reportAge()))
+                .with("progress", status.copier())
+                .line();
     }
 
     static String toText(StandbyAdmin.Status status) {
         ClusterRole role = status.role();
-        Table facts = new Table("Cluster:", status.clusterId()).row("Role:", role.kind()).row("Epoch:", role.epoch());
+        Table facts = new Table("Cluster:", status.clusterId())
+                .row("Role:", role.kind())
+                .row("Epoch:", role.epoch());
         facts.row("Peer:", role.version() == 0 ? "none" : role.peer());
         String details = "";
         if (role.kind() == ClusterRole.Kind.STANDBY) {
-            facts.row("Copier:", isCopying(status) ? "running" : "no report for " + seconds(status.reportAge().toMillis()));
+            facts.row(
+                    "Copier:",
+                    isCopying(status)
+                            ? "running"
+                            : "no report for " + seconds(status.reportAge().toMillis()));
             details = status.copier().map(report -> describe(report, facts)).orElse("");
         }
         return facts + details + "\n" + advice(status) + "\n";
@@ -54,8 +72,12 @@ public final class StatusCommand extends ClientCommand {
     private static String describe(CopierReport report, Table facts) {
         String age = report.caughtUp() ? seconds(report.lagMillis()) : "not caught up yet";
         facts.row("Lag:", Text.records(report.lagRecords()) + " at the last contact, " + age)
-                .row("Last contact:", seconds(report.contactAgeMillis()) + " ago").row("Copied state:", seconds(report.stateAgeMillis()) + " old");
-        var worst = report.partitions().stream().filter(it -> it.lag() > 0).limit(PARTITIONS_SHOWN).toList();
+                .row("Last contact:", seconds(report.contactAgeMillis()) + " ago")
+                .row("Copied state:", seconds(report.stateAgeMillis()) + " old");
+        var worst = report.partitions().stream()
+                .filter(it -> it.lag() > 0)
+                .limit(PARTITIONS_SHOWN)
+                .toList();
         Table partitions = new Table("PARTITION", "COPIED END", "PRIMARY END", "LAG");
         worst.forEach(it -> partitions.row(it.partition(), it.copiedEnd(), it.sourceEnd(), it.lag()));
         report.problems().forEach(problem -> facts.row("Problem:", problem));
@@ -65,18 +87,26 @@ public final class StatusCommand extends ClientCommand {
     private static String advice(StandbyAdmin.Status status) {
         return switch (status.role().kind()) {
             case PRIMARY -> "This cluster accepts writes. To see the lag of a standby, run this command there.";
-            case STANDBY -> (isCopying(status) ? "To switch to this cluster, run 'millrace standby promote'." : "Start the copier with 'millrace standby start'.")
-                    + " If the primary is lost, run 'millrace standby failover'.";
-            case PROMOTING -> "A switch is unfinished. Unless it is still running, repeat 'millrace standby "
-                    + (status.role().offsetGap() == 0 ? "promote'." : "failover'.");
-            case DEMOTED -> "This cluster is read-only. If the peer is the primary, run 'millrace standby failback' here.\n"
-                    + "Otherwise repeat 'millrace standby promote' there, or run 'millrace standby resume' here.";
-            case FAILING_BACK -> "A failback is unfinished. Unless it is still running, repeat 'millrace standby failback'.";
+            case STANDBY ->
+                (isCopying(status)
+                                ? "To switch to this cluster, run 'millrace standby promote'."
+                                : "Start the copier with 'millrace standby start'.")
+                        + " If the primary is lost, run 'millrace standby failover'.";
+            case PROMOTING ->
+                "A switch is unfinished. Unless it is still running, repeat 'millrace standby "
+                        + (status.role().offsetGap() == 0 ? "promote'." : "failover'.");
+            case DEMOTED ->
+                "This cluster is read-only. If the peer is the primary, run 'millrace standby failback' here.\n"
+                        + "Otherwise repeat 'millrace standby promote' there, or run 'millrace standby resume' here.";
+            case FAILING_BACK ->
+                "A failback is unfinished. Unless it is still running, repeat 'millrace standby failback'.";
         };
     }
 
     private static boolean isCopying(StandbyAdmin.Status status) {
-        return status.role().kind() == ClusterRole.Kind.STANDBY && status.copier().isPresent() && status.reportAge().toMillis() < CopierReport.SILENCE_MILLIS_MAX;
+        return status.role().kind() == ClusterRole.Kind.STANDBY
+                && status.copier().isPresent()
+                && status.reportAge().toMillis() < CopierReport.SILENCE_MILLIS_MAX;
     }
 
     private static String seconds(long millis) {

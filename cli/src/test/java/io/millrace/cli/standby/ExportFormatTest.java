@@ -1,5 +1,8 @@
 package io.millrace.cli.standby;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.millrace.cli.support.CliException;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
@@ -13,19 +16,24 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 class ExportFormatTest {
     private static final Bytes BINARY = Bytes.wrap(new byte[] {0, -1, -19, -96, -128});
     private static final Bytes TEXT = Bytes.utf8("a\r\n\0\"😀");
-    private static final List<Header> HEADERS = List.of(new Header("h", null), new Header("h", BINARY), new Header("", Bytes.utf8("")));
-    private static final String FIRST = ExportFormat.line(new TopicPartition("t", 1), new StoredRecord(5, 9, null, TEXT, HEADERS));
-    private static final String REST = ExportFormat.line(new TopicPartition("t", 0), new StoredRecord(6, -1, BINARY, null, List.of())) + ExportFormat.lastLine(2);
+    private static final List<Header> HEADERS =
+            List.of(new Header("h", null), new Header("h", BINARY), new Header("", Bytes.utf8("")));
+    private static final String FIRST =
+            ExportFormat.line(new TopicPartition("t", 1), new StoredRecord(5, 9, null, TEXT, HEADERS));
+    private static final String REST =
+            ExportFormat.line(new TopicPartition("t", 0), new StoredRecord(6, -1, BINARY, null, List.of()))
+                    + ExportFormat.lastLine(2);
 
     @Test
     void recordsKeepTheirBytes(@TempDir Path directory) throws IOException {
-        assertThat(read(directory, FIRST + REST)).containsExactly(new ProducerRecord("t", 1, null, TEXT, 9L, HEADERS), new ProducerRecord("t", 0, BINARY, null, null, List.of()));
+        assertThat(read(directory, FIRST + REST))
+                .containsExactly(
+                        new ProducerRecord("t", 1, null, TEXT, 9L, HEADERS),
+                        new ProducerRecord("t", 0, BINARY, null, null, List.of()));
     }
 
     @Test
@@ -39,7 +47,8 @@ class ExportFormatTest {
 
     private static List<ProducerRecord> read(Path directory, String text) throws IOException {
         List<ProducerRecord> records = new ArrayList<>();
-        ExportFormat.read(Files.writeString(directory.resolve("export"), text), schema -> {}, records::add, message -> {});
+        ExportFormat.read(
+                Files.writeString(directory.resolve("export"), text), schema -> {}, records::add, message -> {});
         return records;
     }
 }

@@ -1,5 +1,8 @@
 package io.millrace.cli.standby;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
 import java.io.IOException;
@@ -10,24 +13,26 @@ import java.util.Map;
 import org.apache.kafka.clients.admin.AdminClientConfig;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 class PeerClientsTest {
     @Test
     @Timeout(25)
     void silentPeerIsUnreachableAndNotAKafka() throws IOException {
         try (var silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
-            assertThatThrownBy(() -> PeerClients.connect("127.0.0.1:" + silent.getLocalPort(), null, Duration.ofMillis(300)))
-                    .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.isRetriable()).isTrue());
+            assertThatThrownBy(() ->
+                            PeerClients.connect("127.0.0.1:" + silent.getLocalPort(), null, Duration.ofMillis(300)))
+                    .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.isRetriable())
+                            .isTrue());
         }
     }
 
     @Test
     void scramIsNotDowngradedAndOtherMechanismsAreNamed() {
         Map.of("SCRAM-SHA-256", "unencrypted", "GSSAPI", "is GSSAPI").forEach((mechanism, message) -> {
-            var config = new AdminClientConfig(Map.of("bootstrap.servers", "a:1", "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", mechanism));
-            assertThatThrownBy(() -> PeerClients.secure(MillraceClient.builder(), config)).hasMessageContaining(message);
+            var config = new AdminClientConfig(Map.of(
+                    "bootstrap.servers", "a:1", "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", mechanism));
+            assertThatThrownBy(() -> PeerClients.secure(MillraceClient.builder(), config))
+                    .hasMessageContaining(message);
         });
     }
 }

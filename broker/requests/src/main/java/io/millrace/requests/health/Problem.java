@@ -82,14 +82,19 @@ public enum Problem {
             Severity.WARNING,
             "Restore the object from a copy, or delete its records with millrace topic trim. Consumers stop at it"
                     + " until then (see docs/guides/troubleshooting.md)."),
-    STANDBY_COPIER_STOPPED(Severity.WARNING,
-"Run millrace standby start, or read the log of its service. A failover loses all that is not copied."),
-STANDBY_PRIMARY_UNREACHABLE(Severity.WARNING,
-"Check the primary, the network and the copier's log. If the primary is lost, run" + " millrace standby failover (see docs/guides/standby.md)."),
-STANDBY_COPY_INCOMPLETE(Severity.WARNING, "Run millrace standby status as a super user to see what is not copied, and why."),
-STANDBY_SWITCH_UNFINISHED(Severity.WARNING,
-"The cluster neither accepts writes nor copies them. Run millrace standby status for the next step."),
-BROKER_DOWN(
+    STANDBY_COPIER_STOPPED(
+            Severity.WARNING,
+            "Run millrace standby start, or read the log of its service. A failover loses all that is not copied."),
+    STANDBY_PRIMARY_UNREACHABLE(
+            Severity.WARNING,
+            "Check the primary, the network and the copier's log. If the primary is lost, run"
+                    + " millrace standby failover (see docs/guides/standby.md)."),
+    STANDBY_COPY_INCOMPLETE(
+            Severity.WARNING, "Run millrace standby status as a super user to see what is not copied, and why."),
+    STANDBY_SWITCH_UNFINISHED(
+            Severity.WARNING,
+            "The cluster neither accepts writes nor copies them. Run millrace standby status for the next step."),
+    BROKER_DOWN(
             Severity.WARNING,
             "If its process is running, read its log: it may be waiting for free disk space. Otherwise restart"
                     + " the broker with its data directory. If that is lost, start it with an empty one;"

@@ -1,7 +1,5 @@
 package io.millrace.requests.metrics;
 
-import io.millrace.requests.health.CopierReports;
-import io.millrace.protocol.standby.ClusterRole;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
@@ -24,8 +22,10 @@ import io.millrace.coordinator.schema.SchemaCoordinator;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.transport.Vitals;
+import io.millrace.requests.health.CopierReports;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -111,10 +111,10 @@ public final class BrokerMetrics implements AutoCloseable {
     }
 
     public void registerStandby(Supplier<ClusterRole> role, CopierReports reports) {
-new StandbyMeters(registry, role, reports).register();
-}
+        new StandbyMeters(registry, role, reports).register();
+    }
 
-public void registerRoutes(RouteCoordinator routes) {
+    public void registerRoutes(RouteCoordinator routes) {
         RouteMeters.register(registry, routes);
     }
 

@@ -1,10 +1,11 @@
 package io.millrace.requests.health;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class StandbyHealthTest {
     private long nowMillis;

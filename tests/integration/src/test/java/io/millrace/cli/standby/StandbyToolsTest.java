@@ -1,5 +1,9 @@
 package io.millrace.cli.standby;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.standby.FailbackExport.Range;
 import io.millrace.cli.support.CliException;
@@ -48,9 +52,6 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /** The peer's client, exports, replays and the status, without a copier. The last test makes a cluster read-only. */
 @Tag("slow")
@@ -69,7 +70,8 @@ class StandbyToolsTest {
     private final MillraceClient oldPrimary = OLD.cluster().client();
     private final MillraceClient newPrimary = NEW.cluster().client();
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
-    private final Console console = new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), Map.of(), false);
+    private final Console console =
+            new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), Map.of(), false);
 
     @AfterEach
     void closeClients() {
@@ -79,24 +81,31 @@ class StandbyToolsTest {
 
     @Test
     void kafkaPropertiesConnectToAMillraceOrFail(@TempDir Path directory) throws Exception {
-        String trust = "ssl.truststore.type=PEM\nssl.truststore.location=" + OLD.cluster().securityFiles().caFile();
+        String trust = "ssl.truststore.type=PEM\nssl.truststore.location="
+                + OLD.cluster().securityFiles().caFile();
         String scram = "\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config="
                 + "org.apache.kafka.common.security.scram.ScramLoginModule required username='admin' password='%s';";
         String login = scram.formatted(OLD.cluster().adminCredentials().password());
         connect(directory, trust + login);
 
         TlsSettings issued = OLD.cluster().issueCertificate("admin");
-        var key = CertifiedKey.read(Objects.requireNonNull(issued.certificateFile()), Objects.requireNonNull(issued.keyFile()));
+        var key = CertifiedKey.read(
+                Objects.requireNonNull(issued.certificateFile()), Objects.requireNonNull(issued.keyFile()));
         KeyStore store = KeyStore.getInstance("JKS");
         store.load(null, null);
         store.setKeyEntry("key", key.key(), "secret".toCharArray(), key.chain().toArray(Certificate[]::new));
         try (OutputStream file = Files.newOutputStream(directory.resolve("keys"))) {
             store.store(file, "secret".toCharArray());
         }
-        connect(directory, trust + "\nsecurity.protocol=SSL\nssl.keystore.password=secret\nssl.keystore.location=" + directory.resolve("keys"));
+        connect(
+                directory,
+                trust + "\nsecurity.protocol=SSL\nssl.keystore.password=secret\nssl.keystore.location="
+                        + directory.resolve("keys"));
 
         for (String wrong : List.of(trust + scram.formatted("wrong"), login, "", trust + ".missing" + login)) {
-            assertThatThrownBy(() -> connect(directory, wrong)).isInstanceOf(CliException.class).hasMessageContaining("--from-config");
+            assertThatThrownBy(() -> connect(directory, wrong))
+                    .isInstanceOf(CliException.class)
+                    .hasMessageContaining("--from-config");
         }
         Properties plaintext = new Properties();
         plaintext.put("bootstrap.servers", NEW.cluster().bootstrap());
@@ -107,10 +116,14 @@ class StandbyToolsTest {
     void replayRestoresWhatOnlyTheOldPrimaryHad(@TempDir Path directory) throws IOException {
         oldPrimary.admin().createTopic("orders", 2, 1);
         List<StoredRecord> records = Stream.of(0L, 1L, GAP, GAP + 1)
-                .map(offset -> new StoredRecord(offset, System.currentTimeMillis(), null, Bytes.utf8("v" + offset), List.of())).toList();
+                .map(offset ->
+                        new StoredRecord(offset, System.currentTimeMillis(), null, Bytes.utf8("v" + offset), List.of()))
+                .toList();
         oldPrimary.importer("orders", 1).append(0, records, Collections.nCopies(4, Compression.NONE), GAP + 2);
         oldPrimary.admin().deleteRecords("orders", 1, 1);
-        List<Range> tails = List.of(new Range(new TopicPartition("orders", 1), 0, GAP + 1), new Range(new TopicPartition("orders", 0), 0, GAP));
+        List<Range> tails = List.of(
+                new Range(new TopicPartition("orders", 1), 0, GAP + 1),
+                new Range(new TopicPartition("orders", 0), 0, GAP));
         Path file = directory.resolve("export.jsonl");
         var message = ProducerRecord.of("orders", Bytes.utf8("later")).withPartition(0);
         try (var producer = oldPrimary.transactionalProducer("open")) {
@@ -121,14 +134,21 @@ class StandbyToolsTest {
             assertThat(directory).isEmptyDirectory();
         }
         Await.until("the transaction is aborted", () -> export(null, tails) == 2);
-        var delayed = oldPrimary.scheduler().schedule(message, Duration.ofDays(1)).join();
+        var delayed =
+                oldPrimary.scheduler().schedule(message, Duration.ofDays(1)).join();
         String half;
-        try (var producer = oldPrimary.scheduler().halfMessageProducer("orders", "shop", (id, record) -> HalfMessageProducer.Decision.UNKNOWN)) {
+        try (var producer = oldPrimary
+                .scheduler()
+                .halfMessageProducer("orders", "shop", (id, record) -> HalfMessageProducer.Decision.UNKNOWN)) {
             half = producer.prepare(message);
         }
         // Producers have registered the same schema in both clusters, under different ids.
-        var item = new SchemaSource(SchemaSource.Type.AVRO, "{\"type\":\"fixed\",\"name\":\"Item\",\"size\":1}", List.of());
-        var list = new SchemaSource(SchemaSource.Type.AVRO, "{\"type\":\"array\",\"items\":\"Item\"}", List.of(new SchemaSource.Reference("Item", "item", 1)));
+        var item = new SchemaSource(
+                SchemaSource.Type.AVRO, "{\"type\":\"fixed\",\"name\":\"Item\",\"size\":1}", List.of());
+        var list = new SchemaSource(
+                SchemaSource.Type.AVRO,
+                "{\"type\":\"array\",\"items\":\"Item\"}",
+                List.of(new SchemaSource.Reference("Item", "item", 1)));
         int itemId = oldPrimary.schemas().register("item", item).id();
         int listId = oldPrimary.schemas().register("list", list).id();
         newPrimary.schemas().reserveIds(1_000);
@@ -142,19 +162,35 @@ class StandbyToolsTest {
         assertThat(cli(1, "replay " + file)).contains("orders=2");
         assertThat(cli(0, "replay --topics other --skip-schemas " + file)).contains("0 records");
         newPrimary.admin().createTopic("orders", 2, 1);
-        Path cut = Files.write(directory.resolve("cut"), Files.readAllLines(file).subList(0, 6));
+        Path cut =
+                Files.write(directory.resolve("cut"), Files.readAllLines(file).subList(0, 6));
         assertThat(cli(1, "replay " + cut)).contains("truncated");
         assertThat(cli(0, "replay --dry-run " + file)).contains("2 records, 2 scheduled messages and 2 schemas");
         assertThat(export(null, List.of())).isEqualTo(4);
         cli(0, "replay " + file);
 
-        assertThat(newPrimary.reader("orders", 1).fetch(0).join().records()).map(it -> List.of(it.timestampMillis(), Objects.requireNonNull(it.value()).toUtf8()).toString())
-                .containsExactly("[" + records.get(1).timestampMillis() + ", v1]", "[" + records.get(2).timestampMillis() + ", v" + GAP + "]");
-        assertThat(newPrimary.scheduler().describe(delayed.id(), true)).isEqualTo(oldPrimary.scheduler().describe(delayed.id(), true));
+        assertThat(newPrimary.reader("orders", 1).fetch(0).join().records())
+                .map(it -> List.of(
+                                it.timestampMillis(),
+                                Objects.requireNonNull(it.value()).toUtf8())
+                        .toString())
+                .containsExactly(
+                        "[" + records.get(1).timestampMillis() + ", v1]",
+                        "[" + records.get(2).timestampMillis() + ", v" + GAP + "]");
+        assertThat(newPrimary.scheduler().describe(delayed.id(), true))
+                .isEqualTo(oldPrimary.scheduler().describe(delayed.id(), true));
         assertThat(newPrimary.scheduler().describe(half, false).state()).hasToString("PREPARED");
         assertThat(newPrimary.schemas().version("item", SchemaAdmin.LATEST)).isEqualTo(latest);
-        assertThat(newPrimary.schemas().schema(itemId)).isEqualTo(oldPrimary.schemas().schema(itemId));
-        assertThat(newPrimary.schemas().schema(listId).source().references().get(0).subject()).isEqualTo("item.replayed-" + itemId);
+        assertThat(newPrimary.schemas().schema(itemId))
+                .isEqualTo(oldPrimary.schemas().schema(itemId));
+        assertThat(newPrimary
+                        .schemas()
+                        .schema(listId)
+                        .source()
+                        .references()
+                        .get(0)
+                        .subject())
+                .isEqualTo("item.replayed-" + itemId);
 
         newPrimary.scheduler().cancel(half);
         cli(0, "replay " + file);
@@ -165,8 +201,10 @@ class StandbyToolsTest {
     @Test
     void replayStopsAtARefusedRecord(@TempDir Path directory) throws IOException {
         newPrimary.admin().createTopic("small", 1, 1);
-        String lines = Stream.of(3 << 20, 1, 1).map(size -> new StoredRecord(0, -1, null, Bytes.utf8("x".repeat(size)), List.of()))
-                .map(record -> ExportFormat.line(new TopicPartition("small", 0), record)).collect(Collectors.joining());
+        String lines = Stream.of(3 << 20, 1, 1)
+                .map(size -> new StoredRecord(0, -1, null, Bytes.utf8("x".repeat(size)), List.of()))
+                .map(record -> ExportFormat.line(new TopicPartition("small", 0), record))
+                .collect(Collectors.joining());
         Path file = Files.writeString(directory.resolve("large"), lines + ExportFormat.lastLine(3));
         assertThat(cli(1, "replay " + file)).contains("stopped after 0 of 3 records");
         assertThat(newPrimary.importer("small", 0).endOffset()).isZero();
@@ -177,8 +215,14 @@ class StandbyToolsTest {
     void reportReachesTheStatusTheMetricsAndTheHealthCheck() throws IOException {
         assertThat(cli(0, "status")).contains("PRIMARY", "accepts writes");
         assertThat(get("/metrics")).contains("millrace_standby_lag_records NaN");
-        newPrimary.standby().describe().topics().forEach(topic -> newPrimary.admin().deleteTopic(topic.name()));
-        newPrimary.standby().changeRole(ClusterRole.INITIAL.next(ClusterRole.Kind.STANDBY, "test").withPeer(new ClusterRole.Peer("east", "east:9092")));
+        newPrimary.standby().describe().topics().forEach(topic -> newPrimary
+                .admin()
+                .deleteTopic(topic.name()));
+        newPrimary
+                .standby()
+                .changeRole(ClusterRole.INITIAL
+                        .next(ClusterRole.Kind.STANDBY, "test")
+                        .withPeer(new ClusterRole.Peer("east", "east:9092")));
         var lag = new CopierReport.PartitionLag(new TopicPartition("orders", 0), 5, 12, -1);
         Await.untilAsserted(() -> assertThat(cli(0, "status")).contains("no report", "standby start"));
         Await.untilAsserted(() -> {
@@ -188,13 +232,16 @@ class StandbyToolsTest {
         });
         assertThat(cli(0, "status --json")).contains("\"role\":\"STANDBY\"", "\"lagRecords\":7");
         assertThat(get("/metrics")).contains("millrace_standby_lag_records 7", "standby_role{role=\"STANDBY\"} 1");
-        assertThat(get("/api/v1/standby").replaceAll("[\\s\"]", "")).contains("kind:STANDBY", "peerAddress:east:9092", "partition:0", "sourceEnd:12", "caughtUp:true");
+        assertThat(get("/api/v1/standby").replaceAll("[\\s\"]", ""))
+                .contains("kind:STANDBY", "peerAddress:east:9092", "partition:0", "sourceEnd:12", "caughtUp:true");
         assertThat(get("/ready")).isNotEmpty();
     }
 
     private static void connect(Path directory, String properties) throws IOException {
         Path file = Files.writeString(directory.resolve("client.properties"), properties);
-        PeerClients.connect(OLD.cluster().bootstrap(), file, TIMEOUT).orElseThrow().close();
+        PeerClients.connect(OLD.cluster().bootstrap(), file, TIMEOUT)
+                .orElseThrow()
+                .close();
     }
 
     private long export(@Nullable Path file, List<Range> tails) {
@@ -203,7 +250,8 @@ class StandbyToolsTest {
 
     private String cli(int status, String command) {
         out.reset();
-        int actual = MillraceCli.run(console, ("standby " + command + " -b " + NEW.cluster().bootstrap()).split(" "));
+        int actual = MillraceCli.run(
+                console, ("standby " + command + " -b " + NEW.cluster().bootstrap()).split(" "));
         assertThat(actual).as(out.toString(UTF_8)).isEqualTo(status);
         return out.toString(UTF_8);
     }

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.protocol.v1.StandbyServiceGrpc;
 import static io.millrace.broker.listener.http.Transcoder.rpc;
 
 import io.millrace.protocol.security.Operation;
@@ -13,6 +12,7 @@ import io.millrace.protocol.v1.RouteServiceGrpc;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.StandbyServiceGrpc;
 import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.requests.Apis;
@@ -121,7 +121,7 @@ final class RpcEndpoints {
                 rpc(SecurityServiceGrpc.getAlterQuotaMethod(), security::alterQuota)
                         .guardedBy(mayConfigure),
                 rpc(StandbyServiceGrpc.getDescribeStandbyMethod(), apis.standby()::describeStandby),
-rpc(TraceServiceGrpc.getListShareMessagesMethod(), (request, caller) -> apis.traces()
+                rpc(TraceServiceGrpc.getListShareMessagesMethod(), (request, caller) -> apis.traces()
                         .listShareMessages(
                                 request.toBuilder()
                                         .setLimit(TraceApi.MESSAGES_MAX)
