@@ -24,6 +24,7 @@ import io.millrace.requests.health.HealthMonitor;
 import io.millrace.requests.health.HealthService;
 import io.millrace.requests.health.Problem;
 import io.millrace.requests.health.Readiness;
+import io.millrace.requests.health.StandbyHealth;
 import io.millrace.requests.health.TieringHealth;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metrics.BrokerGauges;
@@ -165,6 +166,8 @@ final class ApiWiring {
                 node.tiering.storeProblem(),
                 node.tiering.leaders(),
                 node.ledPartitions));
+        StandbyHealth standby = new StandbyHealth(copierReports);
+        checks.add(() -> standby.findings(node.metadata.current().role(), NodeWiring.monotonicMillis()));
         checks.add(() -> tls.findings(Instant.now()));
         checks.add(() -> coordinators.routes.load().denied().stream()
                 .map(name -> new Finding(Problem.ROUTE_NOT_AUTHORIZED, "route " + name, "its owner lacks a right"))
@@ -224,6 +227,7 @@ final class ApiWiring {
                 lags);
         resources.metrics.registerGauges(sources);
         resources.metrics.registerTiering(node.tiering);
+        resources.metrics.registerStandby(() -> node.metadata.current().role(), copierReports);
         resources.metrics.requests().observeFilterFailures(apis.fetch()::filterFailures);
         resources.metrics.requests().observeSchemaRefusals(apis.produce()::schemaRefusals);
     }

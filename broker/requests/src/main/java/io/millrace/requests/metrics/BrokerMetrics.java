@@ -22,8 +22,10 @@ import io.millrace.coordinator.schema.SchemaCoordinator;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.transport.Vitals;
+import io.millrace.requests.health.CopierReports;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -106,6 +108,10 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public void registerTiering(BrokerTiering tiering) {
         new TieringMeters(registry, tiering).register();
+    }
+
+    public void registerStandby(Supplier<ClusterRole> role, CopierReports reports) {
+        new StandbyMeters(registry, role, reports).register();
     }
 
     public void registerRoutes(RouteCoordinator routes) {
