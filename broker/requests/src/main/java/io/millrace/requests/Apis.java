@@ -67,6 +67,7 @@ import io.millrace.requests.security.SecurityApi;
 import io.millrace.requests.share.QueueApis;
 import io.millrace.requests.share.ShareBackend;
 import io.millrace.requests.standby.StandbyApi;
+import io.millrace.requests.standby.StateCopyApi;
 import io.millrace.requests.trace.TraceApi;
 import io.millrace.requests.transaction.TransactionApi;
 import java.util.Optional;
@@ -96,6 +97,7 @@ public record Apis(
         GroupOffsetsApi groupOffsets,
         ConsumeApi consume,
         QueueApis queues,
+        StateCopyApi stateCopies,
         TraceApi traces,
         TransactionApi transactions,
         AdminApi admin,
@@ -274,6 +276,25 @@ public record Apis(
                 timeouts,
                 backend.gateway()::nowMillis,
                 executor);
+        QueueApis queues = QueueApis.create(shares, groups);
+        SchedulerApi scheduler = new SchedulerApi(
+                access,
+                backend.quotas(),
+                backend.topics(),
+                new ScheduleValidator(
+                        backend.topics(),
+                        () -> live.get().messageBytesMax(),
+                        settings.requestBytesMax(),
+                        schemaValidator),
+                backend.schedulers(),
+                timeouts);
+        RouteApi routes = new RouteApi(
+                access,
+                backend.topics(),
+                owner -> new RouteCoordinatorClient(
+                        backend.topics()::metadata, backend.gateway().as(owner), backend.controllerClient()),
+                timeouts,
+                executor);
         return new Apis(
                 produce,
                 new ProducerIdApi(access, backend.topics(), backend.producerIds()),
@@ -288,24 +309,23 @@ public record Apis(
                         settings.partition().fetchBytesMax(),
                         executor),
                 new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
-                new SchedulerApi(
-                        access,
-                        backend.quotas(),
-                        backend.topics(),
-                        new ScheduleValidator(
-                                backend.topics(),
-                                () -> live.get().messageBytesMax(),
-                                settings.requestBytesMax(),
-                                schemaValidator),
-                        backend.schedulers(),
-                        timeouts),
+                scheduler,
                 groups,
                 new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
                 new ClassicGroupApi(
                         access, backend.topics(), backend.groups(), leaders, timeouts, settings.kafkaConsumers()),
                 new GroupOffsetsApi(access, backend.topics(), backend.groups(), commits, timeouts),
                 consume,
-                QueueApis.create(shares, groups),
+                queues,
+                new StateCopyApi(
+                        shares,
+                        backend.metadataReader(),
+                        backend.gateway().as(Owner.NONE),
+                        backend.controllerClient(),
+                        queues.backups(),
+                        routes,
+                        scheduler,
+                        security),
                 new TraceApi(shares, backend.groups(), inspection),
                 new TransactionApi(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
@@ -314,13 +334,7 @@ public record Apis(
                 new StalledWriteApi(access, backend.topics(), backend.gateway(), backend.controllerClient(), timeouts),
                 cluster,
                 inspection,
-                new RouteApi(
-                        access,
-                        backend.topics(),
-                        owner -> new RouteCoordinatorClient(
-                                backend.topics()::metadata, backend.gateway().as(owner), backend.controllerClient()),
-                        timeouts,
-                        executor),
+                routes,
                 new SchemaApi(access, backend.schemas(), timeouts),
                 new StandbyApi(
                         access,

@@ -17,9 +17,10 @@ import java.util.function.Consumer;
  * @param allTopics whether the whole cluster is restored
  * @param security whether users, ACLs and quotas are restored
  */
-record StateFilter(Map<TopicPartition, Long> ends, boolean allTopics, boolean security, Consumer<String> warnings) {
+public record StateFilter(
+        Map<TopicPartition, Long> ends, boolean allTopics, boolean security, Consumer<String> warnings) {
     /** Returns empty if nothing of the entry is restored. Lanes become an ordinary part of their share group. */
-    Optional<StateEntry> apply(StateEntry entry) {
+    public Optional<StateEntry> apply(StateEntry entry) {
         StateEntry.Builder result = StateEntry.newBuilder();
         return switch (entry.getTypeCase()) {
             case OFFSETS ->

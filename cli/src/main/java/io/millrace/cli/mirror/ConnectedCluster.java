@@ -1,6 +1,5 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.cli.mirror.state.StateCopier;
 import io.millrace.cli.support.CliException;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
@@ -163,7 +162,7 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
 
     @Override
     public void reserveIds(long version) {
-        StateCopier.beforeFailover(copierClient(version));
+        // The coordinators skip ids by themselves when the epoch changes.
     }
 
     /** Closes only the client that this object has created. */

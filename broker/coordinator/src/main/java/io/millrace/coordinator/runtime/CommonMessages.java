@@ -14,7 +14,9 @@ import com.google.protobuf.Parser;
 import io.millrace.common.serialization.SerialName;
 import io.millrace.coordinator.format.CoordinatorCall;
 import io.millrace.coordinator.format.EncodedError;
+import io.millrace.coordinator.format.Fence;
 import io.millrace.coordinator.format.Identity;
+import io.millrace.coordinator.format.ListItems;
 import io.millrace.coordinator.format.PartitionRef;
 import io.millrace.coordinator.format.StalledWritesCommand;
 import io.millrace.node.capacity.Owner;
@@ -100,10 +102,25 @@ public final class CommonMessages {
 
     /** Returns the request that carries a command to its coordinator. */
     public static Payload call(Message command, Owner caller, String tenant) {
-        CoordinatorCall.Builder call =
-                CoordinatorCall.newBuilder().setCaller(encode(caller)).setTenant(tenant);
+        return call(command, caller, tenant, fence(0));
+    }
+
+    /** Returns the fence for a write by a standby's copier, or none for the version 0 of all other callers. */
+    public static Fence fence(long roleVersion) {
+        return roleVersion == 0
+                ? Fence.getDefaultInstance()
+                : Fence.newBuilder().setRoleVersion(roleVersion).build();
+    }
+
+    static Payload call(Message command, Owner caller, String tenant, Fence fence) {
+        CoordinatorCall.Builder call = CoordinatorCall.newBuilder()
+                .setCaller(encode(caller))
+                .setTenant(tenant)
+                .setFence(fence);
         if (command instanceof StalledWritesCommand stalled) {
             call.setStalledWrites(stalled);
+        } else if (command instanceof ListItems list) {
+            call.setListItems(list);
         } else {
             call.setCommand(command.toByteString());
         }

@@ -16,6 +16,7 @@ import io.millrace.common.pacing.Backoff;
 import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.format.CoordinatorCall;
+import io.millrace.coordinator.format.Fence;
 import io.millrace.coordinator.format.StalledWritesCommand;
 import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.coordinator.runtime.CoordinatorLog.Entry;
@@ -26,8 +27,10 @@ import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.Coordinate;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.raft.model.Payload;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,6 +41,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -68,6 +72,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private static final int ERROR_CHARS_MAX = 500;
     private static final int LOGGED_PROBLEMS_MAX = 100;
     private static final long EFFECT_WARNING_INTERVAL_MILLIS = 30_000;
+    private static final Duration CONFIRMATION_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration CLOCK_CHECK_INTERVAL = Duration.ofSeconds(5);
     /** A smaller step of the wall clock is ignored. */
     private static final long CLOCK_STEP_MILLIS_MIN = 30_000;
@@ -78,7 +83,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
 
     private record WaitExpired(Object waitKey) implements ReplicaMessage {}
 
-    /** The end of an attempt at an effect, or of its backoff. The handler runs in the actor. */
+    /** The end of an attempt at an effect, of its backoff or of a leadership check. The handler runs in the actor. */
     private record EffectEnded(Runnable handler) implements ReplicaMessage {}
 
     private enum Timer implements ReplicaMessage {
@@ -138,6 +143,11 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private @Nullable Loading loading;
     private @Nullable Serving<C, R, P> serving;
 
+    /** Null until a copier lists the items, so that other clusters do not pay for it. */
+    private @Nullable ItemVersions versions;
+
+    private long loadedEndOffset;
+    private int messageWritesInFlight;
     private MetadataView.State metadata;
     private double limitFraction = 1;
     private long lastRequestId;
@@ -309,6 +319,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         Checkpointer<R> checkpointer = new Checkpointer<>(
                 machine, type.records(), writes, settings.limits().checkpointBytes(), this::truncateBefore);
         checkpointer.onLogGrown(load.bytes);
+        loadedEndOffset = Math.max(load.offset, load.endOffset);
+        versions = null;
         loading = null;
         Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
         serving = current;
@@ -439,11 +451,53 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         }
         Owner owner = CommonMessages.decode(call.getCaller()).owner();
         long waitUntilMillis = nowMillis() + request.maxWaitMillis();
-        Runnable handler =
-                () -> ifAccepted(caller, current -> handle(current, caller, command, owner, waitUntilMillis));
-        if (!commands.offer(new Tenant(call.getTenant()), request.request().sizeBytes(), handler)) {
+        Runnable handler = () -> ifAccepted(caller, current -> {
+            if (isFenced(current.machine(), command, call.getFence())) {
+                caller.respond(PartitionReply.Fenced::new);
+            } else if (call.hasListItems()) {
+                versions = versions == null ? new ItemVersions() : versions;
+                respond(caller, versions.list(current.machine().items()));
+            } else {
+                handle(current, caller, command, owner, waitUntilMillis);
+            }
+        });
+        Runnable start = call.getFence().hasMetadataIndex() ? () -> ifStillLeader(caller, handler) : handler;
+        if (!commands.offer(new Tenant(call.getTenant()), request.request().sizeBytes(), start)) {
             caller.respond(id -> new PartitionReply.Overloaded(id, commands.backlog.limit()));
         }
+    }
+
+    /** The sender has checked the role too, but its metadata can be older or newer. */
+    private boolean isFenced(CoordinatorStateMachine<C, R, P> machine, C command, Fence fence) {
+        ClusterRole role = metadata.metadata().role();
+        if (fence.hasMetadataIndex()) {
+            // The last export of a primary waits for its writes, because its successor repeats the unfinished ones.
+            return metadata.metadata().appliedIndex() < fence.getMetadataIndex()
+                    || (!role.acceptsWrites() && messageWritesInFlight > 0);
+        }
+        return (fence.hasRoleVersion() || machine.needsPrimary(command))
+                && (!role.admits(fence.getRoleVersion()) || role.version() < machine.sealedVersion());
+    }
+
+    /**
+     * Runs a read unless a successor has written to the log. With a write in flight, the end of the log proves nothing,
+     * but the response then waits for that write's commit.
+     */
+    private void ifStillLeader(Caller caller, Runnable read) {
+        ReadMode mode = ReadMode.LEADER.asLinearizable();
+        getContext()
+                .ask(
+                        PartitionReply.class,
+                        partition,
+                        CONFIRMATION_TIMEOUT,
+                        replyTo -> new PartitionCommand.GetOffsets(0, OptionalLong.empty(), mode, replyTo),
+                        (reply, thrown) -> new EffectEnded(isOwnEnd(reply) ? read : caller::respondNotLeader));
+    }
+
+    private boolean isOwnEnd(@Nullable PartitionReply reply) {
+        return reply instanceof PartitionReply.Offsets log
+                && (writes.hasWritesInFlight()
+                        || log.highWatermark() <= Math.max(loadedEndOffset, writes.committedTo()));
     }
 
     private void ifAccepted(Caller caller, Consumer<Serving<C, R, P>> handler) {
@@ -489,6 +543,11 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             byKey.computeIfAbsent(type.records().key(record), key -> new ArrayList<>())
                     .add(entry);
             current.checkpointer().onLogGrown(entry.sizeBytes());
+            if (versions != null) {
+                current.machine()
+                        .itemsChangedBy(type.records().key(record), record)
+                        .forEach(versions::onChanged);
+            }
         }
         byKey.values().forEach(writes::append);
         if (!change.effects().isEmpty()) {
@@ -507,11 +566,15 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private void startEffects() {
         Serving<C, R, P> current = serving;
         if (current != null) {
-            current.effects().start(attempt -> getContext()
-                    .pipeToSelf(
-                            type.perform(attempt.effect(), replica.partition()),
-                            (result, thrown) ->
-                                    new EffectEnded(() -> onEffectEnded(current, attempt, result, thrown))));
+            current.effects().start(attempt -> {
+                var outcome = type.perform(attempt.effect(), replica.partition());
+                messageWritesInFlight += attempt.effect().writesMessages() ? 1 : 0;
+                getContext()
+                        .pipeToSelf(
+                                outcome,
+                                (result, thrown) ->
+                                        new EffectEnded(() -> onEffectEnded(current, attempt, result, thrown)));
+            });
         }
     }
 
@@ -520,6 +583,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             EffectQueue.Attempt attempt,
             Optional<Effect.Result> result,
             @Nullable Throwable thrown) {
+        messageWritesInFlight -= attempt.effect().writesMessages() ? 1 : 0;
         if (thrown == null) {
             origin.effects().onSucceeded(attempt);
             result.ifPresent(it -> handleResult(origin, it));

@@ -6,6 +6,7 @@ import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.Fence;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.PartitionError;
@@ -110,6 +111,18 @@ public final class CoordinatorClient<C extends Message, P> {
      */
     public CompletionStage<P> send(
             TopicMetadata topic, int partition, C command, CommandKind kind, long maxWaitMillis, long deadlineMillis) {
+        return send(topic, partition, command, kind, CommonMessages.fence(0), maxWaitMillis, deadlineMillis);
+    }
+
+    /** Sends a command that fails with {@code BROKER_NOT_READY} unless the coordinator passes the fence. */
+    public CompletionStage<P> send(
+            TopicMetadata topic,
+            int partition,
+            C command,
+            CommandKind kind,
+            Fence fence,
+            long maxWaitMillis,
+            long deadlineMillis) {
         long now = gateway.nowMillis();
         // End the wait before the deadline, so that the caller gets a reply instead of a timeout.
         long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
@@ -117,7 +130,7 @@ public final class CoordinatorClient<C extends Message, P> {
         String tenant = gateway.owner()
                 .principalOr(kind == CommandKind.READ ? Tenant.current().name() : "");
         PartitionRequest request = new PartitionRequest.Coordinate(
-                CommonMessages.call(command, gateway.owner(), tenant),
+                CommonMessages.call(command, gateway.owner(), tenant, fence),
                 now + wait,
                 kind != CommandKind.WRITE,
                 kind != CommandKind.READ);

@@ -56,6 +56,8 @@ public final class StalledWrites<R, P> {
         this.machine = machine;
         this.failures = effects.failures();
         this.nowMillis = nowMillis;
+        // A read-only cluster does not repeat these writes, so they are not stalled.
+        failures.removeIf(it -> !metadata.role().acceptsWrites() && it.effect().writesMessages());
         metadata.topics().values().forEach(topic -> topicNames.put(topic.id(), topic.name()));
     }
 

@@ -67,13 +67,18 @@ public final class SchedulerClient {
         this.payloads = payloads;
     }
 
-    /** Stores all messages or none. A repeated request key returns the first result. */
+    /**
+     * Stores all messages or none. A repeated request key returns the first result.
+     *
+     * @param roleVersion 0, except for a standby's copier, whose messages replace those with the same ids
+     */
     public CompletionStage<Request> store(
             TopicMetadata topic,
             UUID requestKey,
             List<Submission> messages,
             Optional<Half> half,
             Owner caller,
+            long roleVersion,
             long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         List<StoredRecord> records = messages.stream().map(Submission::record).toList();
@@ -91,6 +96,7 @@ public final class SchedulerClient {
                     var store = SchedulerCommand.Store.newBuilder()
                             .setKeyHigh(requestKey.getMostSignificantBits())
                             .setKeyLow(requestKey.getLeastSignificantBits())
+                            .setReplaces(roleVersion != 0)
                             .setLoadElsewhere(elsewhere.used())
                             .setOwnElsewhere(elsewhere.heldBy(caller));
                     half.ifPresent(store::setHalf);
@@ -103,7 +109,7 @@ public final class SchedulerClient {
                                     store.addMessages(message.toBuilder().setPayloadOffset(offsets.get(i)));
                                 }
                                 var command = SchedulerCommand.newBuilder().setStore(store);
-                                return send(index, topic, command, caller, 0, deadlineMillis);
+                                return send(index, topic, command, caller, roleVersion, 0, deadlineMillis);
                             })
                             .thenApply(reply -> {
                                 addLoad(partition, caller, messages.size());
@@ -119,7 +125,7 @@ public final class SchedulerClient {
         return coordinators
                 .as(caller)
                 .topic()
-                .map(index -> send(index, topic, command, caller, 0, gateway.nowMillis() + timeoutMillis)
+                .map(index -> send(index, topic, command, caller, 0, 0, gateway.nowMillis() + timeoutMillis)
                         .thenApply(SchedulerReply::getFound))
                 .orElseGet(() -> CompletableFuture.completedFuture(Found.getDefaultInstance()));
     }
@@ -133,7 +139,7 @@ public final class SchedulerClient {
                 .setProducerGroup(group)
                 .setWaitKey(UUID.randomUUID().toString());
         return ensureTopics(caller, timeoutMillis)
-                .thenCompose(index -> send(index, topic, command, caller, waitMillis, deadlineMillis));
+                .thenCompose(index -> send(index, topic, command, caller, 0, waitMillis, deadlineMillis));
     }
 
     /** Returns the payloads of entries by message id. Omits those that were deleted meanwhile. */
@@ -156,14 +162,16 @@ public final class SchedulerClient {
             TopicMetadata topic,
             SchedulerCommand.Builder command,
             Owner caller,
+            long roleVersion,
             long waitMillis,
             long deadlineMillis) {
         int partition = CoordinatorClient.partitionOf(topic.name(), index);
         boolean writes = command.hasStore() || command.hasSkipIds() || command.hasCancel() || command.hasCommit();
+        var fence = CommonMessages.fence(roleVersion);
         CommandKind kind = writes ? CommandKind.IDEMPOTENT_WRITE : CommandKind.READ;
         return coordinators
                 .as(caller)
-                .send(index, partition, command.setTopicId(topic.id()).build(), kind, waitMillis, deadlineMillis)
+                .send(index, partition, command.setTopicId(topic.id()).build(), kind, fence, waitMillis, deadlineMillis)
                 .thenApply(SchedulerClient::unlessRejected);
     }
 
@@ -222,6 +230,6 @@ public final class SchedulerClient {
         var command = SchedulerCommand.newBuilder().setSkipIds(SchedulerCommand.SkipIds.getDefaultInstance());
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         return ensureTopics(caller, timeoutMillis)
-                .thenCompose(index -> send(index, topic, command, caller, 0, deadlineMillis));
+                .thenCompose(index -> send(index, topic, command, caller, 0, 0, deadlineMillis));
     }
 }

@@ -148,17 +148,24 @@ public final class SchemaCoordinatorClient implements SchemaSource {
 
     /** Sends a command. Only a registration or a change of settings creates the internal topic. */
     public CompletionStage<SchemaReply> send(SchemaCommand command, Owner caller, long deadlineMillis) {
+        return send(command, caller, 0, deadlineMillis);
+    }
+
+    /** Sends a command for a caller that may be a standby's copier. The role version of all others is 0. */
+    public CompletionStage<SchemaReply> send(
+            SchemaCommand command, Owner caller, long roleVersion, long deadlineMillis) {
         CommandKind kind =
                 switch (command.getTypeCase()) {
                     case REGISTER -> CommandKind.IDEMPOTENT_WRITE;
                     case DELETE, ALTER_CONFIG -> CommandKind.WRITE;
                     default -> CommandKind.READ;
                 };
+        var fence = CommonMessages.fence(kind == CommandKind.READ ? 0 : roleVersion);
         Tenant tenant = Tenant.current();
         return findTopic(command.hasRegister() || command.hasAlterConfig(), deadlineMillis)
                 .thenCompose(topic -> topic.isPresent()
-                        ? tenant.call(
-                                () -> coordinator.as(caller).send(topic.get(), 0, command, kind, 0, deadlineMillis))
+                        ? tenant.call(() ->
+                                coordinator.as(caller).send(topic.get(), 0, command, kind, fence, 0, deadlineMillis))
                         : CompletableFuture.completedFuture(
                                 new SchemaStateMachine(0).handle(command, 0).reply()))
                 .thenApply(reply -> {

@@ -207,12 +207,12 @@ public final class ShareCoordinatorClient {
 
     private static CommandKind kindOf(ShareCommand command) {
         return switch (command.getTypeCase()) {
-            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE -> CommandKind.READ;
+            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE, READ_COPY -> CommandKind.READ;
             // A repeated ACQUIRE leases other messages, and the leases of the lost reply expire.
             case HEARTBEAT, LEAVE, END_SESSION, ACQUIRE, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
                 CommandKind.IDEMPOTENT_WRITE;
             // A repetition could settle a later delivery, undo the progress since a reset, or fail after a success.
-            case SETTLE, RESET, DELETE, REDRIVE_ONE -> CommandKind.WRITE;
+            case SETTLE, RESET, DELETE, REDRIVE_ONE, WRITE_COPY, DELETE_COPY -> CommandKind.WRITE;
             case TYPE_NOT_SET -> throw new IllegalArgumentException("the command has no type");
         };
     }

@@ -122,10 +122,13 @@ public final class InternalProducer {
         }
         TopicSettings settings = TopicSettings.of(topic.effectiveSettings());
         long now = wallMillis.getAsLong();
+        ClusterMetadata cluster = metadata.get();
+        WriteId current = id.afterRecoveries(cluster.recoveryCount())
+                .inRoleEpoch(cluster.role().epoch());
         // Each write has its own epoch and starts at sequence 0, so a new coordinator needs no sequence state.
         RecordBatchBuilder builder = new RecordBatchBuilder(
                         batchBytesMax - (int) ContentHashes.sizeBytes(messages.size()))
-                .producer(id.afterRecoveries(metadata.get().recoveryCount()).producerId(), id.epoch(), 0);
+                .producer(current.producerId(), id.epoch(), 0);
         SortedMap<Integer, String> rejected = new TreeMap<>();
         for (int i = 0; i < messages.size(); i++) {
             StoredRecord message = messages.get(i);

@@ -213,6 +213,10 @@ public final class AccessControl {
         }
     }
 
+    public boolean isPrimary() {
+        return role.get().acceptsWrites();
+    }
+
     public boolean isSuperUser(RequestContext caller) {
         return authorizer.isSuperUser(caller.principal());
     }

@@ -86,6 +86,7 @@ public final class RouteApi {
         Resource target = Resource.topic(request.getTargetTopic());
         access.require(caller, Operation.READ, Resource.topic(request.getSourceTopic()));
         access.require(caller, Operation.WRITE, target);
+        access.requireWritable(caller);
         return access.audited(
                         caller,
                         target,
@@ -101,25 +102,30 @@ public final class RouteApi {
      */
     public CompletionStage<ImportStateResponse> importRoute(Route route, RequestContext caller) {
         return access.asSuperUser(caller, "import-route", Map.of("route", route.getName()), () -> {
-            TopicMetadata source = userTopic("source_topic", route.getSourceTopic());
-            List<Long> offsets = new ArrayList<>(Collections.nCopies(source.partitionCount(), 0L));
-            for (RoutePartition start : route.getPartitionsList()) {
-                offsets.set(topics.partition(source, start.getPartition()).partition(), Math.max(0, start.getOffset()));
-            }
-            // A route that only lacked a right is not restored as paused, because it must resume by itself.
-            Definition.Builder saved = Definition.newBuilder()
-                    .setSource(route.getSourceTopic())
-                    .setTarget(route.getTargetTopic())
-                    .setFilter(route.getFilter())
-                    .setPaused(route.getState() == Route.State.PAUSED && !route.getAccessDenied());
-            var create =
-                    RouteCommand.Create.newBuilder().addAllStartOffsets(offsets).setImported(true);
             var command = RouteCommand.newBuilder().setName(route.getName());
-            return define(route.getName(), saved, ownerOf(route))
-                    .thenCompose(
-                            it -> client(caller).change(command.setCreate(create.setDefinition(it)), deadline(caller)))
+            RouteCoordinatorClient writer = writer(caller);
+            return creationOf(route)
+                    .thenCompose(create -> writer.change(command.setCreate(create), deadline(caller)))
                     .thenApply(created -> ImportStateResponse.getDefaultInstance());
         });
+    }
+
+    /** Validates a saved route, and returns the command that creates it. */
+    public CompletionStage<RouteCommand.Create.Builder> creationOf(Route route) {
+        TopicMetadata source = userTopic("source_topic", route.getSourceTopic());
+        List<Long> offsets = new ArrayList<>(Collections.nCopies(source.partitionCount(), 0L));
+        for (RoutePartition start : route.getPartitionsList()) {
+            offsets.set(topics.partition(source, start.getPartition()).partition(), Math.max(0, start.getOffset()));
+        }
+        // A route that only lacked a right is not restored as paused, because it must resume by itself.
+        Definition.Builder saved = Definition.newBuilder()
+                .setSource(route.getSourceTopic())
+                .setTarget(route.getTargetTopic())
+                .setFilter(route.getFilter())
+                .setPaused(route.getState() == Route.State.PAUSED && !route.getAccessDenied());
+        var create =
+                RouteCommand.Create.newBuilder().addAllStartOffsets(offsets).setImported(true);
+        return define(route.getName(), saved, ownerOf(route)).thenApply(create::setDefinition);
     }
 
     private CompletionStage<RouteReply.Summary> create(CreateRouteRequest request, RunAs runAs, long deadline) {
@@ -232,7 +238,7 @@ public final class RouteApi {
                         Resource.topic(route.getTarget()),
                         action,
                         Map.of("route", request.getName(), "source", route.getSource()),
-                        () -> client(caller)
+                        () -> writer(caller)
                                 .change(command.setName(request.getName()).setId(route.getId()), deadline)))
                 .thenApply(RouteApi::toProto);
     }
@@ -273,7 +279,12 @@ public final class RouteApi {
         return coordinator.as(access.owner(caller));
     }
 
-    private static Route toProto(RouteReply.Summary summary) {
+    private RouteCoordinatorClient writer(RequestContext caller) {
+        access.requireWritable(caller);
+        return client(caller);
+    }
+
+    public static Route toProto(RouteReply.Summary summary) {
         Definition route = summary.getDefinition();
         return summary.getStatus().toBuilder()
                 .setSourceTopic(route.getSource())

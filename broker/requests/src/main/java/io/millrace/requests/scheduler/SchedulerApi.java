@@ -12,8 +12,11 @@ import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
 import io.millrace.coordinator.scheduler.ScheduledId;
 import io.millrace.coordinator.scheduler.SchedulerClient;
 import io.millrace.coordinator.scheduler.SchedulerClient.Submission;
+import io.millrace.coordinator.scheduler.state.IndexEntries;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.DeliveryError;
+import io.millrace.node.error.RequestError;
 import io.millrace.node.security.quota.Quotas;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.StoredRecord;
@@ -255,17 +258,42 @@ public final class SchedulerApi {
             ScheduledBackup request, RequestContext caller) {
         Map<String, ?> details = Map.of("topic", request.getTopic(), "messages", request.getMessagesCount());
         return access.asSuperUser(caller, "import-scheduled", details, () -> {
+            access.requireWritable(caller);
             TopicMetadata topic = topics.topic(request.getTopic());
-            ScheduleValidator.checkRange("the number of messages", request.getMessagesCount(), 0, PAGE_SIZE_MAX);
             CompletionStage<?> done = request.getMessagesCount() == 0
                     ? schedulers.skipIds(topic, access.owner(caller), timeouts.timeoutMillis(caller))
-                    : CompletableFuture.completedFuture(request);
-            var byGroup = request.getMessagesList().stream()
-                    .collect(Collectors.groupingBy(it -> isDelivering(it) ? "" : it.getProducerGroup()));
-            for (var part : byGroup.entrySet()) {
-                done = done.thenCompose(previous -> restore(topic, part.getKey(), part.getValue(), caller));
-            }
+                    : restoreAll(topic, request, caller);
             return done.thenApply(stored -> ImportStateResponse.getDefaultInstance());
+        });
+    }
+
+    /** Stores messages under their original ids, without authorization. A standby's copier replaces existing ones. */
+    public CompletionStage<?> restoreAll(TopicMetadata topic, ScheduledBackup request, RequestContext caller) {
+        ScheduleValidator.checkRange("the number of messages", request.getMessagesCount(), 0, PAGE_SIZE_MAX);
+        CompletionStage<?> done = CompletableFuture.completedFuture(request);
+        var byGroup = request.getMessagesList().stream()
+                .collect(Collectors.groupingBy(it -> isDelivering(it) ? "" : it.getProducerGroup()));
+        for (var part : byGroup.entrySet()) {
+            done = done.thenCompose(previous -> restore(topic, part.getKey(), part.getValue(), caller));
+        }
+        return done;
+    }
+
+    /** Returns unfinished messages with their records for {@link #restoreAll}, without authorization. */
+    public CompletionStage<ScheduledBackup> export(TopicMetadata topic, List<IndexEntry> entries) {
+        return schedulers.read(topic, entries, Owner.NONE).thenApply(records -> {
+            var backup = ScheduledBackup.newBuilder().setTopic(topic.name());
+            for (IndexEntry entry : entries) {
+                ScheduledMessage.Builder message = message(topic, entry);
+                StoredRecord stored = records.get(entry.getId());
+                if (stored == null) { // The coordinator may have moved the payload during the read.
+                    String problem = "cannot read scheduled message " + message.getId() + "; retry, or cancel it";
+                    throw new RequestError.CoordinatorUnavailable(problem).asException();
+                }
+                message.setRecord(record(stored));
+                backup.addMessages(IndexEntries.isUndecided(entry) ? message : message.clearProducerGroup());
+            }
+            return backup.build();
         });
     }
 
@@ -297,11 +325,20 @@ public final class SchedulerApi {
         UUID key = ScheduleValidator.requestKey(
                 topic, "import-" + byId.keySet().iterator().next(), messages.get(0));
         return schedulers.store(
-                topic, key, List.copyOf(byId.values()), half, access.owner(caller), timeouts.timeoutMillis(caller));
+                topic,
+                key,
+                List.copyOf(byId.values()),
+                half,
+                access.owner(caller),
+                caller.roleVersion(),
+                timeouts.timeoutMillis(caller));
     }
 
     private TopicMetadata authorized(RequestContext caller, Operation operation, String topic) {
         access.require(caller, operation, Resource.topic(topic));
+        if (operation == Operation.WRITE) {
+            access.requireWritable(caller);
+        }
         return topics.topic(topic);
     }
 
@@ -319,6 +356,9 @@ public final class SchedulerApi {
     private CompletionStage<ScheduledMessage> byId(
             String text, Operation operation, ObjLongConsumer<SchedulerCommand.Builder> action, RequestContext caller) {
         ScheduledId id = authorizedId(caller, operation, text);
+        if (operation == Operation.WRITE) {
+            access.requireWritable(caller);
+        }
         TopicMetadata topic = topics.topic(id.topic());
         return call(topic, id.number(), action, caller)
                 .thenApply(entry -> message(topic, entry).build());
@@ -399,6 +439,6 @@ public final class SchedulerApi {
         return validator
                 .checkSchemas(topic, messages, access.owner(caller))
                 .thenCompose(valid -> schedulers.store(
-                        topic, key, messages, half, access.owner(caller), timeouts.timeoutMillis(caller)));
+                        topic, key, messages, half, access.owner(caller), 0, timeouts.timeoutMillis(caller)));
     }
 }

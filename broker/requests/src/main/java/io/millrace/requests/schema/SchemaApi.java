@@ -224,6 +224,7 @@ public final class SchemaApi {
         Map<String, ?> details = Map.of("version", request.getVersion(), "permanent", request.getPermanent());
         return access.audited(caller, subject, "delete-subject", details, () -> {
             SchemaRequests.checkVersion(request.getVersion());
+            access.requireWritable(caller);
             return new Call(caller).send(command().setDelete(request)).thenApply(SchemaReply::getDeleted);
         });
     }
@@ -261,6 +262,7 @@ public final class SchemaApi {
         return access.change(caller, Operation.ALTER_CONFIGS, scope, "alter-schema-config", details, () -> {
             SchemaRequests.checkScope(request.getSubject());
             SchemaRequests.checkConfig(request.getConfig());
+            access.requireWritable(caller);
             return new Call(caller).send(command().setAlterConfig(request)).thenApply(SchemaReply::getConfig);
         });
     }
@@ -306,7 +308,7 @@ public final class SchemaApi {
         }
 
         CompletionStage<SchemaReply> send(SchemaCommand.Builder command) {
-            return coordinator.send(command.build(), owner, deadlineMillis);
+            return coordinator.send(command.build(), owner, caller.roleVersion(), deadlineMillis);
         }
 
         <T> CompletionStage<T> hold(long bytes, Supplier<CompletionStage<T>> work) {
@@ -371,7 +373,10 @@ public final class SchemaApi {
         }
 
         private CompletionStage<SchemaReply> findOrAdd(RegisterSchemaRequest request, CompatibilityCheck check) {
-            return check.candidateIds().isEmpty() || request.getId() > 0 || request.getVersion() > 0
+            // A read-only cluster refuses the attempt, but must still find a version that exists.
+            return (check.candidateIds().isEmpty() && access.isPrimary())
+                            || request.getId() > 0
+                            || request.getVersion() > 0
                     ? attempt(request, check)
                     : ifNotFound(
                             lookUp(LookUpSchemaRequest.newBuilder().setSubject(request.getSubject()), check),
@@ -415,6 +420,7 @@ public final class SchemaApi {
 
         /** The first command claims no comparison. That suffices for an existing version, a first one or an import. */
         private CompletionStage<SchemaReply> attempt(RegisterSchemaRequest request, CompatibilityCheck check) {
+            access.requireWritable(caller);
             var register = SchemaCommand.Register.newBuilder()
                     .setRequest(request.toBuilder().setSchema(check.canonical()))
                     .setRevision(check.revision().toBuilder().clearCompared());

@@ -55,6 +55,7 @@ import io.millrace.protocol.v1.QuotaListing;
 import io.millrace.protocol.v1.RevokeCertificateRequest;
 import io.millrace.protocol.v1.RevokeCertificateResponse;
 import io.millrace.protocol.v1.RevokedCertificate;
+import io.millrace.protocol.v1.StateItem;
 import io.millrace.protocol.v1.UnrevokeCertificateRequest;
 import io.millrace.protocol.v1.UnrevokeCertificateResponse;
 import io.millrace.protocol.v1.UserBackup;
@@ -422,28 +423,60 @@ public final class SecurityApi {
             new TreeMap<>(metadata.get().users())
                     .tailMap(request.getAfter(), false).values().stream()
                             .limit(USERS_PER_PAGE)
-                            .forEach(user -> response.addUsersBuilder()
-                                    .setName(user.name())
-                                    .setSuperUser(user.superUser())
-                                    .addAllCredentials(user.credentials().values().stream()
-                                            .map(ScramCredential::encode)
-                                            .toList()));
+                            .forEach(user -> response.addUsers(backupOf(user)));
             return CompletableFuture.completedFuture(response.build());
+        });
+    }
+
+    private static UserBackup.Builder backupOf(User user) {
+        var credentials = user.credentials().values().stream().map(ScramCredential::encode);
+        return UserBackup.newBuilder()
+                .setName(user.name())
+                .setSuperUser(user.superUser())
+                .addAllCredentials(credentials.toList());
+    }
+
+    /** Returns the quotas. With security, it adds one entry with all ACLs, the users and the revocations. Requires a super user. */
+    public CompletionStage<StateItem> exportAll(RequestContext context) {
+        return access.asSuperUser(context, "export-users", Map.of(), () -> {
+            SecurityMetadata all = metadata.get();
+            StateItem.Builder item = StateItem.newBuilder();
+            all.quotas().forEach((key, it) -> item.addEntriesBuilder().setQuota(QuotaConversions.toRequest(key, it)));
+            if (settings.enabled()) {
+                var acls = item.addEntriesBuilder().getAclsBuilder();
+                all.acls().forEach(acl -> acls.addAcls(AclConversions.toProto(acl)));
+                all.users().values().forEach(user -> item.addEntriesBuilder().setUser(backupOf(user)));
+                for (CertificateId id : all.revoked()) {
+                    item.addEntriesBuilder().getRevocationBuilder().setCertificate(CertificateConversions.toProto(id));
+                }
+            }
+            return CompletableFuture.completedFuture(item.build());
         });
     }
 
     /**
      * Creates a user with the stored credentials from a backup. Requires a super user. Fails with
-     * {@code USER_ALREADY_EXISTS}.
+     * {@code USER_ALREADY_EXISTS}, unless the caller is a standby's copier.
      */
     public CompletionStage<ImportStateResponse> importUser(UserBackup request, RequestContext context) {
         Map<String, ?> details = Map.of("user", request.getName(), "superUser", request.getSuperUser());
         return access.asSuperUser(context, "import-user", details, () -> {
             requireEnabled();
             User user = SecurityConversions.user(request);
-            return submit(new SecurityChange.CreateUser(requester(context), user), user.name(), context)
-                    .thenApply(done -> ImportStateResponse.getDefaultInstance());
+            var stored = context.roleVersion() != 0
+                            && metadata.get().user(user.name()).isPresent()
+                    ? replace(user, context)
+                    : submit(new SecurityChange.CreateUser(requester(context), user), user.name(), context);
+            return stored.thenApply(done -> ImportStateResponse.getDefaultInstance());
         });
+    }
+
+    /** The second change restores the order of the credentials, which decides the one that checks a plain password. */
+    private CompletionStage<Void> replace(User user, RequestContext context) {
+        var hashes = List.copyOf(user.credentials().values());
+        var all = new SecurityChange.AlterUser(requester(context), user.name(), Optional.of(user.superUser()), hashes);
+        var order = new SecurityChange.AlterCredentials(requester(context), user.name(), hashes, List.of());
+        return submit(all, user.name(), context).thenCompose(done -> submit(order, user.name(), context));
     }
 
     private CompletionStage<Void> changeAcls(

@@ -204,8 +204,8 @@ public final class DeadLetterApi {
                                                             location.orElseThrow(), topic, record, by, lookup)),
                                     backend.executor());
                 })
-                .thenCompose(message ->
-                        backend.coordinators(caller).send(command(group).setRedriveOne(message), deadline))
+                .thenCompose(
+                        message -> backend.writer(caller).send(command(group).setRedriveOne(message), deadline))
                 .thenApply(done -> RedriveDeadLetterResponse.getDefaultInstance());
     }
 
@@ -244,7 +244,7 @@ public final class DeadLetterApi {
                         .setDeadLetterTopicId(partition.topicId())
                         .setEndOffset(log.lastStableOffset())
                         .setRedrive(redrive))
-                .thenCompose(resolve -> backend.coordinators(caller)
+                .thenCompose(resolve -> backend.writer(caller)
                         .send(command(group).setResolveDeadLetters(resolve), deadline)
                         .thenAccept(done -> {}));
     }

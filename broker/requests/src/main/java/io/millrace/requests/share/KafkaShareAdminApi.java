@@ -140,8 +140,7 @@ public final class KafkaShareAdminApi {
             return CompletableFuture.completedFuture(null);
         }
         Map<String, ?> details = Map.of("settings", changes, "reset", reset);
-        return access.audited(caller, Resource.group(group), "alter-share-group", details, () -> backend.coordinators(
-                        caller)
+        return access.audited(caller, Resource.group(group), "alter-share-group", details, () -> backend.writer(caller)
                 .alter(
                         kafkaCommand(group),
                         changes,
@@ -158,7 +157,7 @@ public final class KafkaShareAdminApi {
         backend.requireGroup(caller, Operation.DELETE, group);
         var command = kafkaCommand(group).setDelete(ShareCommand.Delete.getDefaultInstance());
         return access.audited(
-                caller, Resource.group(group), "delete-share-group", Map.of(), () -> backend.coordinators(caller)
+                caller, Resource.group(group), "delete-share-group", Map.of(), () -> backend.writer(caller)
                         .send(command, backend.deadline(caller))
                         .thenAccept(done -> {}));
     }

@@ -106,7 +106,7 @@ public final class ShareAdminApi {
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
                     backend.requireFeatureLevel(request.getSettingsMap());
-                    return backend.coordinators(caller)
+                    return backend.writer(caller)
                             .alter(
                                     command(group),
                                     request.getSettingsMap(),
@@ -127,7 +127,7 @@ public final class ShareAdminApi {
         String group = request.getGroup();
         return access.change(caller, Operation.DELETE, Resource.group(group), "delete-share-group", Map.of(), () -> {
             checkName("group", group);
-            return backend.coordinators(caller)
+            return backend.writer(caller)
                     .send(command(group).setDelete(ShareCommand.Delete.getDefaultInstance()), backend.deadline(caller))
                     .thenApply(done -> DeleteShareGroupResponse.getDefaultInstance());
         });

@@ -98,7 +98,7 @@ public final class ShareApi {
         kafka.ifPresent(client -> heartbeat.setHost(client.host()).setRack(client.rack()));
         topics.forEach(topic -> heartbeat.addTopics(ShareConversions.toSubscribed(topic)));
         var command = command(member.group()).setKafka(kafka.isPresent()).setHeartbeat(heartbeat);
-        return backend.coordinators(caller)
+        return backend.writer(caller)
                 .sendOrCreate(command, backend.deadline(caller))
                 .thenApply(ShareReply::getJoined);
     }
@@ -116,6 +116,7 @@ public final class ShareApi {
             RequestContext caller,
             ResponseMemoryPool.Reservation memory) {
         List<TopicMetadata> topics = existingTopics(member, caller);
+        backend.access().requireWritable(caller);
         return memory.releaseOnFailure(new Acquisition(backend, member, topics, limits, caller, memory)::start);
     }
 
@@ -167,7 +168,7 @@ public final class ShareApi {
                 errors.add(new SettlementError(i, settlements.get(i).getOffsetsList(), e.error()));
             }
         }
-        return backend.coordinators(caller)
+        return backend.writer(caller)
                 .settle(group, memberId, actions, kafka, backend.deadline(caller))
                 .handle((notLeased, thrown) -> {
                     ApiError error = thrown == null ? new GroupError.LeaseExpired(group) : expected(thrown);

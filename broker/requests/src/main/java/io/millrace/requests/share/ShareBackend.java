@@ -41,6 +41,12 @@ public record ShareBackend(
         return coordinators.as(access.owner(caller));
     }
 
+    /** Returns the client for a change, and throws {@code NOT_PRIMARY} in a read-only cluster. */
+    ShareCoordinatorClient writer(RequestContext caller) {
+        access.requireWritable(caller);
+        return coordinators(caller);
+    }
+
     public PartitionReader reader(RequestContext caller) {
         return reader.as(access.owner(caller));
     }

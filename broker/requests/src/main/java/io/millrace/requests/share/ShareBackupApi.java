@@ -43,7 +43,7 @@ import java.util.stream.LongStream;
 /**
  * The share-group operations of {@code backup.proto}. They convert between topic ids and names. Thread-safe.
  *
- * <p>Both methods require a super user, and can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or
+ * <p>Both operations require a super user, and can fail with {@code NOT_AUTHORIZED}, {@code SESSION_EXPIRED} or
  * {@code BROKER_NOT_READY}. A malformed field causes {@code INVALID_REQUEST}. A request to a coordinator can fail with
  * {@code COORDINATOR_UNAVAILABLE}, {@code OVERLOADED} or {@code REQUEST_TIMED_OUT}, and a change also with
  * {@code OUTCOME_UNKNOWN} or {@code DISK_FULL}.
@@ -100,9 +100,8 @@ public final class ShareBackupApi {
                     request.getMessagesCount() <= ShareBackups.MESSAGES_MAX,
                     "messages",
                     "must have at most " + ShareBackups.MESSAGES_MAX + " elements");
-            var state = SharePortableState.newBuilder().putAllSettings(request.getSettingsMap());
-            request.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
-            request.getMessagesList().forEach(message -> state.addMessages(message(message)));
+            backend.access().requireWritable(caller);
+            var state = fromProto(request);
             try {
                 addLanes(request, state);
                 // A record that fails this check would damage the group in the next replay.
@@ -112,8 +111,7 @@ public final class ShareBackupApi {
             } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
                 throw new RequestError.InvalidRequest("lanes", String.valueOf(e.getMessage())).asException();
             }
-            backend.requireFeatureLevel(request.getSettingsMap());
-            ShareCoordinatorClient.validate(request.getSettingsMap(), List.of());
+
             return backend.coordinators()
                     .as(Owner.NONE) // the super user must not become the owner of the restored group
                     .sendOrCreate(command(group).setImportState(state), backend.deadline(caller))
@@ -123,7 +121,17 @@ public final class ShareBackupApi {
         });
     }
 
-    private ShareGroupBackup.Builder toProto(SharePortableState state) {
+    /** Validates and converts everything except the lanes. It compiles the expressions in the settings. */
+    public SharePortableState.Builder fromProto(ShareGroupBackup backup) {
+        var state = SharePortableState.newBuilder().putAllSettings(backup.getSettingsMap());
+        backup.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
+        backup.getMessagesList().forEach(message -> state.addMessages(message(message)));
+        backend.requireFeatureLevel(backup.getSettingsMap());
+        ShareCoordinatorClient.validate(backup.getSettingsMap(), List.of());
+        return state;
+    }
+
+    public ShareGroupBackup.Builder toProto(SharePortableState state) {
         ShareGroupBackup.Builder backup = ShareGroupBackup.newBuilder().putAllSettings(state.getSettingsMap());
         for (StoredCursor cursor : state.getCursorsList()) {
             backup.addCursorsBuilder()

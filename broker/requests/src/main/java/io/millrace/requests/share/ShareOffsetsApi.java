@@ -96,7 +96,7 @@ public final class ShareOffsetsApi {
         var command = command(request.getGroup()).setReset(resetTo(offsets));
         return request.getDryRun() || plan.isEmpty()
                 ? CompletableFuture.completedFuture(plan)
-                : backend.coordinators(caller).sendOrCreate(command, deadline).thenApply(done -> plan);
+                : backend.writer(caller).sendOrCreate(command, deadline).thenApply(done -> plan);
     }
 
     /**
@@ -126,7 +126,7 @@ public final class ShareOffsetsApi {
                         .map(it -> it.getTopic().getName() + " " + new TreeMap<>(it.getOffsetsMap()))
                         .toList());
         return backend.access()
-                .audited(caller, Resource.group(group), RESET_ACTION, details, () -> backend.coordinators(caller)
+                .audited(caller, Resource.group(group), RESET_ACTION, details, () -> backend.writer(caller)
                         .sendOrCreate(kafkaCommand(group).setReset(reset), backend.deadline(caller))
                         .thenAccept(done -> {}));
     }
@@ -143,8 +143,7 @@ public final class ShareOffsetsApi {
         var details =
                 Map.of("topics", topics.stream().map(ResettableTopic::name).toList());
         return backend.access()
-                .audited(caller, Resource.group(group), "delete-share-offsets", details, () -> backend.coordinators(
-                                caller)
+                .audited(caller, Resource.group(group), "delete-share-offsets", details, () -> backend.writer(caller)
                         .send(kafkaCommand(group).setReset(reset), backend.deadline(caller))
                         .thenApply(reply -> new TreeSet<>(reply.getWasReset().getRemovedTopicIdsList())));
     }

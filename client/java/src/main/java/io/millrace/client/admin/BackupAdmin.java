@@ -6,6 +6,7 @@ import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
@@ -66,4 +67,16 @@ public interface BackupAdmin {
      * @throws IllegalArgumentException if the entry is malformed or has an unknown type
      */
     boolean importState(Bytes entry);
+
+    /**
+     * Starts a call of {@code ReadState} or {@code WriteState}, for the copier of a standby. It does not block.
+     *
+     * @param request an encoded {@code StateItem} of {@code backup.proto}
+     * @param write whether to write the item instead of reading it
+     * @return the encoded response
+     * @throws IllegalArgumentException if the request is malformed
+     */
+    default CompletableFuture<Bytes> copyState(Bytes request, boolean write) {
+        throw new UnsupportedOperationException("this implementation cannot copy to a standby");
+    }
 }

@@ -50,6 +50,9 @@ public final class GroupStateMachine
     /** How long a group without members, offsets and settings is kept. This is the interval of Kafka's check. */
     private static final long UNUSED_MILLIS_MAX = 600_000;
 
+    /** The start of the retention period in a read-only cluster. It is stored, so a restart cannot miss a promotion. */
+    private static final long NOT_STARTED = Long.MAX_VALUE;
+
     /**
      * The limits of a coordinator.
      *
@@ -98,6 +101,7 @@ public final class GroupStateMachine
     private TopicsSnapshot topics = TopicsSnapshot.NONE;
     private SecurityMetadata security = SecurityMetadata.EMPTY;
     private final long wallOffsetMillis;
+    private boolean readOnly;
     private long checkedMillis;
     private long subscriptionsCheckAtMillis;
 
@@ -157,6 +161,16 @@ public final class GroupStateMachine
         }
         long checkAtMillis = checkedMillis + limits.checkIntervalMillis();
         return OptionalLong.of(next.isPresent() ? Math.min(next.getAsLong(), checkAtMillis) : checkAtMillis);
+    }
+
+    @Override
+    public Stream<String> items() {
+        return table.groups().keySet().stream();
+    }
+
+    @Override
+    public Stream<String> itemsChangedBy(String key, KeyedRecord<StoredGroupRecord> record) {
+        return Stream.of(GroupRecords.groupOf(key));
     }
 
     @Override
@@ -267,7 +281,7 @@ public final class GroupStateMachine
         Optional<ConsumerGroup> group = table.group(name);
         // The stored time is rounded up, so that frequent commits need no record each.
         long wallMillis = decision.nowMillis + wallOffsetMillis;
-        long roundedMillis = wallMillis + limits.checkIntervalMillis();
+        long roundedMillis = readOnly ? NOT_STARTED : wallMillis + limits.checkIntervalMillis();
         if (group.filter(it -> it.emptyMillis() == 0
                         && it.emptySinceMillis() >= wallMillis
                         && it.emptySinceMillis() <= roundedMillis
@@ -493,6 +507,7 @@ public final class GroupStateMachine
     @Override
     public StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> metadataChanged(
             ClusterMetadata metadata, long nowMillis) {
+        readOnly = !metadata.role().acceptsWrites();
         TopicsSnapshot now = TopicsSnapshot.of(metadata, authorizer);
         if (topics != TopicsSnapshot.NONE && now.hasSameTopics(topics) && security.equals(metadata.security())) {
             return StateChange.none();
@@ -527,7 +542,7 @@ public final class GroupStateMachine
         if (nowMillis >= checkedMillis + limits.checkIntervalMillis()) {
             checkedMillis = nowMillis;
             expireEmptyGroups(decision);
-            if (nowMillis >= subscriptionsCheckAtMillis) {
+            if (nowMillis >= subscriptionsCheckAtMillis && !readOnly) {
                 subscriptionsCheckAtMillis = nowMillis + limits.emptyRecordIntervalMillis();
                 List.copyOf(table.groups().values()).stream()
                         .filter(group -> !group.isEmpty() && !group.isDamaged())
@@ -547,7 +562,8 @@ public final class GroupStateMachine
         boolean isCrowded = table.groups().size() > table.groupCount.limit() / 4;
         for (Map.Entry<String, Long> since : List.copyOf(emptySince.entrySet())) {
             ConsumerGroup group = table.group(since.getKey()).orElseThrow();
-            if (hasPendingOffsets(group.name()) || memberCount(group) > 0) {
+            boolean isCopy = readOnly ? !group.offsets().isEmpty() : group.emptySinceMillis() == NOT_STARTED;
+            if (isCopy || hasPendingOffsets(group.name()) || memberCount(group) > 0) {
                 markInUse(group.name(), decision);
                 continue;
             }

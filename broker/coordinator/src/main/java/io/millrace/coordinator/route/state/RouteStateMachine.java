@@ -23,6 +23,7 @@ import io.millrace.node.error.DeliveryError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.security.RunAs;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -135,9 +136,22 @@ public final class RouteStateMachine
         return new Decision<>(takeChange(nowMillis), reply, Optional.empty());
     }
 
+    @Override
+    public boolean needsPrimary(RouteCommand command) {
+        return !command.hasDescribe() && !command.hasListAll();
+    }
+
+    @Override
+    public Stream<String> items() {
+        return routes.keySet().stream();
+    }
+
     private RouteReply execute(RouteCommand command) {
         return switch (command.getTypeCase()) {
-            case CREATE -> create(command.getName(), command.getCreate());
+            case CREATE ->
+                command.getCreate().getReplaces()
+                        ? replace(command.getName(), command.getCreate())
+                        : create(command.getName(), command.getCreate());
             case DESCRIBE ->
                 found(Stream.ofNullable(routes.get(command.getName())).map(RouteState::summaryWithPartitions));
             case LIST_ALL -> found(routes.values().stream().map(RouteState::summary));
@@ -172,6 +186,21 @@ public final class RouteStateMachine
 
     public static RouteReply rejected(ApiError error) {
         return RouteReply.newBuilder().setRejected(CommonMessages.encode(error)).build();
+    }
+
+    /** Drops the old route with its pending writes, unless the new one is refused. */
+    private RouteReply replace(String name, RouteCommand.Create create) {
+        RouteState old = routes.get(name);
+        if (old != null) {
+            append(name, RouteRecords.DELETED);
+        }
+        RouteReply reply = create(name, create);
+        if (old != null && reply.hasRejected()) {
+            records.clear();
+            routes.put(name, old);
+            countSlots(name, 1);
+        }
+        return reply;
     }
 
     private RouteReply create(String name, RouteCommand.Create create) {
@@ -342,7 +371,7 @@ public final class RouteStateMachine
     }
 
     private void startIfIdle(RouteEffect.Step.Kind kind, RouteState route, Task task) {
-        if (!task.stepInFlight && !route.hasFailed()) {
+        if (!task.stepInFlight && !route.hasFailed() && metadata.role().acceptsWrites()) {
             task.stepInFlight = true;
             effects.add(new RouteEffect.Step(kind, route.name, route.definition, task.progress));
         }
@@ -411,12 +440,11 @@ public final class RouteStateMachine
                     reconcile(route);
                 }
             }
+            Collection<RouteState> active = metadata.role().acceptsWrites() ? routes.values() : List.of();
             load = new Load(
-                    routes.values().stream().mapToLong(RouteState::lag).sum(),
-                    routes.values().stream()
-                            .filter(route -> !route.problem().isEmpty())
-                            .count(),
-                    routes.values().stream()
+                    active.stream().mapToLong(RouteState::lag).sum(),
+                    active.stream().filter(route -> !route.problem().isEmpty()).count(),
+                    active.stream()
                             .filter(RouteState::isDenied)
                             .map(route -> route.name)
                             .toList());

@@ -18,7 +18,7 @@ public final class IndexEntries {
     /** The order of delivery. Messages with the same time keep the order in which they were stored. */
     static final Comparator<IndexEntry> BY_TIME = (a, b) -> a.getDueMillis() != b.getDueMillis()
             ? Long.compare(a.getDueMillis(), b.getDueMillis())
-            : Long.compare(a.getId(), b.getId());
+            : a.getId() != b.getId() ? Long.compare(a.getId(), b.getId()) : BY_ID.compare(a, b);
 
     private IndexEntries() {}
 
@@ -29,6 +29,11 @@ public final class IndexEntries {
     /** Returns whether the message still has to be written to the dead-letter topic. */
     public static boolean needsDeadLetter(IndexEntry entry) {
         return entry.getStatus() == MessageStatus.UNDECIDED || entry.getStatus() == MessageStatus.REJECTED;
+    }
+
+    /** Returns whether this is an unfinished half message that was not committed. */
+    public static boolean isUndecided(IndexEntry entry) {
+        return entry.getStatus() == MessageStatus.PREPARED || entry.getStatus() == MessageStatus.UNDECIDED;
     }
 
     public static boolean isHalf(IndexEntry entry) {

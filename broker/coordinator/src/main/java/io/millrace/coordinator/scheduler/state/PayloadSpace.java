@@ -2,8 +2,10 @@ package io.millrace.coordinator.scheduler.state;
 
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
+import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.Set;
 import java.util.TreeSet;
 
 /**
@@ -89,6 +91,11 @@ final class PayloadSpace {
 
     /** Returns the payloads to copy next. */
     List<IndexEntry> nextToCopy() {
-        return Batches.prefix(live, Batches.MESSAGES_MAX, entry -> entry.getPayloadOffset() < copyBelowOffset);
+        // A copy finds payloads by id. Two topics can share an id if a standby has fewer coordinators than its primary.
+        Set<Long> ids = new HashSet<>();
+        return Batches.prefix(
+                live,
+                Batches.MESSAGES_MAX,
+                entry -> entry.getPayloadOffset() < copyBelowOffset && ids.add(entry.getId()));
     }
 }

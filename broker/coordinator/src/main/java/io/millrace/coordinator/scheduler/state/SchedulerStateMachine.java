@@ -16,6 +16,7 @@ import io.millrace.coordinator.format.SchedulerReply.Load;
 import io.millrace.coordinator.format.StoredSchedulerRecord;
 import io.millrace.coordinator.format.StoredSchedulerRecord.Counters;
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageIds;
 import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
 import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
@@ -31,6 +32,7 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.node.error.RequestError;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -40,6 +42,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 
 /**
  * The decisions of one scheduler (decision 052). All records of a decision are committed atomically.
@@ -66,11 +69,15 @@ public final class SchedulerStateMachine
     /** The longest sleep while messages wait, because the cluster time can jump. */
     private static final long SLEEP_MILLIS_MAX = 1_000;
 
+    private static final long IDS_PER_EPOCH = 1L << 40;
+    private static final int EPOCHS_PER_CYCLE = 256;
     private static final long RETRY_MILLIS = 250;
     private static final long DEAD_LETTER_RETRY_MILLIS = 60_000;
     private static final SchedulerReply DONE = SchedulerReply.newBuilder()
             .setDone(SchedulerReply.Done.getDefaultInstance())
             .build();
+    private static final ApiError TOO_LATE =
+            new RequestError.CoordinatorUnavailable("the request took too long to arrive");
     private static final ApiError NO_TIME =
             new RequestError.CoordinatorUnavailable("no other broker has confirmed the time yet");
 
@@ -95,6 +102,7 @@ public final class SchedulerStateMachine
     private final SortedMap<Long, Long> countsByTopic = new TreeMap<>();
 
     private LongPredicate isDeleted = topicId -> false;
+    private ClusterRole role = ClusterRole.INITIAL;
 
     /** Whether a copy is in flight. Invariant: there is at most one, so no other copy moves its payloads. */
     private boolean copying;
@@ -148,6 +156,9 @@ public final class SchedulerStateMachine
             case AWAIT_CHECKS -> awaitChecks(topicId, command.getAwaitChecks(), nowMillis);
             case TAKE_CHECKS ->
                 respond(found(checks.take(new CheckQueue.Producers(topicId, command.getTakeChecks())), 0), nowMillis);
+            case READ_PAGE -> respond(page(topicId, command.getReadPage()), nowMillis);
+            case FIND_ALL -> respond(findAll(command.getFindAll()), nowMillis);
+            case REMOVE -> respond(remove(command.getRemove()), nowMillis);
             case GET_LOAD -> respond(load(), nowMillis);
             case TYPE_NOT_SET -> respond(rejected(CommonMessages.UNKNOWN_COMMAND), nowMillis);
         };
@@ -168,6 +179,9 @@ public final class SchedulerStateMachine
 
     /** Recognizes a retry before validating, because the first attempt may have used up the caller's share. */
     private SchedulerReply store(long topicId, SchedulerCommand.Store command, Owner caller) {
+        if (command.getReplaces()) {
+            return storeCopies(topicId, command);
+        }
         long acceptedMillis = clock.upperMillis();
         Optional<SchedulerReply> notStored = table.request(new UUID(command.getKeyHigh(), command.getKeyLow()))
                 .map(first -> SchedulerReply.newBuilder().setStored(first).build())
@@ -184,6 +198,14 @@ public final class SchedulerStateMachine
                 .setAccount(caller.account().intern())
                 .build();
         append(StoredSchedulerRecord.newBuilder().setRequest(request));
+        addAll(topicId, command, request);
+        if (table.nextId() == request.getFirstId()) {
+            useIdsUpTo(request.getFirstId()); // all ids were restored, but the request needs its own
+        }
+        return SchedulerReply.newBuilder().setStored(request).build();
+    }
+
+    private void addAll(long topicId, SchedulerCommand.Store command, Request request) {
         for (NewMessage message : command.getMessagesList()) {
             add(IndexEntry.newBuilder()
                     .setTopicId(topicId)
@@ -198,10 +220,6 @@ public final class SchedulerStateMachine
                     .setAccount(request.getAccount())
                     .build());
         }
-        if (table.nextId() == request.getFirstId()) {
-            useIdsUpTo(request.getFirstId()); // all ids were restored, but the request needs its own
-        }
-        return SchedulerReply.newBuilder().setStored(request).build();
     }
 
     /** Returns the cluster time at which a message of an accepted request is first due. */
@@ -265,7 +283,7 @@ public final class SchedulerStateMachine
                         + message.getRestoredId() + "; wait until it is delivered, or restore into a new cluster"));
             } else if (!payloads.isRetained(message.getPayloadOffset())) {
                 // The truncation has overtaken the command. The client's retry writes the payloads again.
-                return Optional.of(new RequestError.CoordinatorUnavailable("the request took too long to arrive"));
+                return Optional.of(TOO_LATE);
             }
         }
         return Optional.empty();
@@ -323,6 +341,82 @@ public final class SchedulerStateMachine
         checks.await(producers, command.getWaitKey(), nowMillis);
         return new Decision<>(
                 StateChange.none(), DONE, Optional.of(new Decision.Deferral(command.getWaitKey(), WAIT_MILLIS_MAX)));
+    }
+
+    // Standby clusters.
+
+    @Override
+    public boolean needsPrimary(SchedulerCommand command) {
+        return command.hasStore() || command.hasCancel() || command.hasCommit() || command.hasTakeChecks();
+    }
+
+    @Override
+    public long sealedVersion() {
+        return table.sealedVersion();
+    }
+
+    @Override
+    public Stream<String> items() {
+        return table.pages();
+    }
+
+    @Override
+    public Stream<String> itemsChangedBy(String key, KeyedRecord<StoredSchedulerRecord> record) {
+        MessageIds removed = record.value().getRemoved();
+        List<IndexEntry> entries = record.value().getEntries().getEntriesList();
+        return Stream.concat(
+                removed.getIdsList().stream().map(id -> SchedulerTable.pageOf(removed.getTopicId(), id)),
+                entries.stream().map(it -> SchedulerTable.pageOf(it.getTopicId(), it.getId())));
+    }
+
+    private SchedulerReply page(long topicId, long firstId) {
+        return SchedulerReply.newBuilder().setPage(table.page(topicId, firstId)).build();
+    }
+
+    private SchedulerReply findAll(MessageIds messages) {
+        return found(Batches.prefix(table.unfinished(messages), Batches.MESSAGES_MAX, any -> true), 0);
+    }
+
+    /** The limit is doubled, because a standby adds new messages before it may remove the delivered ones. */
+    private SchedulerReply storeCopies(long topicId, SchedulerCommand.Store command) {
+        List<NewMessage> messages = command.getMessagesList();
+        boolean isFull = weight.used() / 2 >= limits.pendingMax();
+        if (isFull
+                || isDeleted.test(topicId)
+                || !messages.stream().allMatch(it -> payloads.isRetained(it.getPayloadOffset()))) {
+            messages.forEach(it -> payloads.discard(it.getPayloadOffset(), it.getSizeBytes()));
+            return rejected(
+                    isFull
+                            ? new RequestError.PolicyViolation("the standby has twice its limit of scheduled messages")
+                            : TOO_LATE);
+        }
+        var ids = messages.stream().map(NewMessage::getRestoredId).toList();
+        remove(MessageIds.newBuilder().setTopicId(topicId).addAllIds(ids).build());
+        addAll(topicId, command, Request.getDefaultInstance());
+        return DONE;
+    }
+
+    /** Stores no outcome, because a client would rely on it, and the copier does not know the real one. */
+    private SchedulerReply remove(MessageIds messages) {
+        for (IndexEntry entry : table.unfinished(messages)) {
+            unindex(entry);
+            payloads.discard(entry.getPayloadOffset(), entry.getSizeBytes());
+        }
+        append(StoredSchedulerRecord.newBuilder().setRemoved(messages));
+        return DONE;
+    }
+
+    /** Each epoch has its own blocks of ids, because an earlier primary may have issued ids that were never copied. */
+    private void onRole(ClusterRole current) {
+        role = current;
+        long block = Math.max(role.epoch(), table.nextId() / IDS_PER_EPOCH);
+        long startId = (block + Math.floorMod(role.epoch() - block, EPOCHS_PER_CYCLE)) * IDS_PER_EPOCH;
+        if (role.acceptsWrites() && role.epoch() > 0 && startId >= table.nextId()) {
+            useIdsUpTo(startId);
+        } else if (role.kind() == ClusterRole.Kind.DEMOTED && role.version() > sealedVersion()) {
+            var seal = Counters.newBuilder().setSealedVersion(role.version());
+            append(StoredSchedulerRecord.newBuilder().setCounters(seal));
+        }
     }
 
     // Results of effects.
@@ -412,6 +506,7 @@ public final class SchedulerStateMachine
     @Override
     public StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> metadataChanged(
             ClusterMetadata metadata, long nowMillis) {
+        onRole(metadata.role());
         isDeleted = metadata.deletedTopicIds();
         countsByTopic.keySet().stream().filter(isDeleted::test).toList().forEach(this::deleteTopic);
         return expire(nowMillis);
@@ -438,11 +533,14 @@ public final class SchedulerStateMachine
     @Override
     public StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> expire(long nowMillis) {
         long clusterMillis = clock.lowerMillis();
-        List<String> woken = startChecks(clusterMillis);
-        startWrites(clusterMillis);
+        List<String> woken = List.of();
+        if (role.acceptsWrites()) {
+            woken = startChecks(clusterMillis);
+            startWrites(clusterMillis);
+        }
         cleanPayloads(nowMillis);
         long nextMillis = Math.min(deliveries.nextMillis(), checks.nextMillis());
-        deadlineMillis = nextMillis == Long.MAX_VALUE
+        deadlineMillis = nextMillis == Long.MAX_VALUE || !role.acceptsWrites()
                 ? cleanAtMillis
                 : nowMillis + Math.max(0, Math.min(SLEEP_MILLIS_MAX, nextMillis - clusterMillis));
         pending = payloads.liveCount();

@@ -3,14 +3,17 @@ package io.millrace.coordinator.scheduler.state;
 import static io.millrace.coordinator.scheduler.state.IndexEntries.isFinished;
 import static io.millrace.coordinator.scheduler.state.IndexEntries.isHalf;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.format.StoredSchedulerRecord;
 import io.millrace.coordinator.format.StoredSchedulerRecord.Counters;
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageIds;
 import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
 import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
@@ -26,6 +29,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /** The durable state of one scheduler. It remembers a limited history of messages and requests. Not thread-safe. */
 public final class SchedulerTable {
@@ -37,6 +42,7 @@ public final class SchedulerTable {
             RecordCodec.of(recordOf(List.of()).build(), SchedulerTable::validate);
 
     private static final int IDS_PER_KEY = 256;
+    private static final int IDS_PER_PAGE = 16_384;
     private static final long RETRY_WINDOW_MILLIS = 3_600_000;
     private static final HexFormat HEX = HexFormat.of();
 
@@ -53,8 +59,9 @@ public final class SchedulerTable {
     /**
      * Oldest first, by a stored rank, because a checkpoint has another order. Invariant: at most {@link #historyMax}.
      */
-    private final NavigableSet<IndexEntry> finished =
-            new TreeSet<>(Comparator.comparingLong(IndexEntry::getNumber).thenComparingLong(IndexEntry::getId));
+    private final NavigableSet<IndexEntry> finished = new TreeSet<>(Comparator.comparingLong(IndexEntry::getNumber)
+            .thenComparingLong(IndexEntry::getId)
+            .thenComparing(IndexEntries.BY_ID));
 
     /** By first id. Invariant: at most {@link #historyMax}. The next two maps index the same requests. */
     private final NavigableMap<Long, Request> requests = new TreeMap<>();
@@ -68,6 +75,8 @@ public final class SchedulerTable {
 
     /** Invariant: it never falls. A partition would discard a new write with an old number as a duplicate. */
     private long lastNumber;
+
+    private long sealedVersion;
 
     /** @param historyMax the number of finished messages, and of requests, to remember */
     public SchedulerTable(int historyMax) {
@@ -107,7 +116,9 @@ public final class SchedulerTable {
             case COUNTERS -> {
                 lastId = Math.max(lastId, record.getCounters().getLastId());
                 lastNumber = Math.max(lastNumber, record.getCounters().getLastNumber());
+                sealedVersion = Math.max(sealedVersion, record.getCounters().getSealedVersion());
             }
+            case REMOVED -> unfinished(record.getRemoved()).forEach(entries::remove);
             case PAYLOAD_RANGE -> payloads = record.getPayloadRange();
             case DELETED_TOPIC_ID -> after(record.getDeletedTopicId(), 0).removeIf(entry -> !isFinished(entry));
             case TYPE_NOT_SET -> throw new IllegalArgumentException("the record has no type");
@@ -161,6 +172,40 @@ public final class SchedulerTable {
                 .filter(entry -> entry.getTopicId() == topicId && entry.getId() == id);
     }
 
+    List<IndexEntry> unfinished(MessageIds messages) {
+        return messages.getIdsList().stream()
+                .distinct()
+                .flatMap(id -> find(messages.getTopicId(), id).stream())
+                .filter(entry -> !isFinished(entry))
+                .toList();
+    }
+
+    /** Returns the name of the item in which a standby's copier finds a message. */
+    static String pageOf(long topicId, long id) {
+        return topicId + ":" + (id - id % IDS_PER_PAGE);
+    }
+
+    Stream<String> pages() {
+        UnaryOperator<IndexEntry> next = it -> entries.higher(probe(it.getTopicId(), it.getId() | (IDS_PER_PAGE - 1)));
+        return Stream.iterate(entries.ceiling(probe(0, 0)), Objects::nonNull, next)
+                .map(it -> pageOf(it.getTopicId(), it.getId()));
+    }
+
+    /** Returns the unfinished messages of a page, in the format that {@code backup.proto} describes. */
+    ByteString page(long topicId, long firstId) {
+        BitSet bits = new BitSet();
+        for (IndexEntry entry : entries.subSet(probe(topicId, firstId), probe(topicId, firstId + IDS_PER_PAGE))) {
+            bits.set(
+                    2 * (int) (entry.getId() - firstId) + (IndexEntries.isUndecided(entry) ? 1 : 0),
+                    !isFinished(entry));
+        }
+        return ByteString.copyFrom(bits.toByteArray());
+    }
+
+    long sealedVersion() {
+        return sealedVersion;
+    }
+
     Iterable<IndexEntry> all() {
         return entries;
     }
@@ -179,7 +224,10 @@ public final class SchedulerTable {
     }
 
     StoredSchedulerRecord.Builder counters() {
-        var counters = Counters.newBuilder().setLastId(lastId).setLastNumber(lastNumber);
+        var counters = Counters.newBuilder()
+                .setLastId(lastId)
+                .setLastNumber(lastNumber)
+                .setSealedVersion(sealedVersion);
         return StoredSchedulerRecord.newBuilder().setCounters(counters);
     }
 

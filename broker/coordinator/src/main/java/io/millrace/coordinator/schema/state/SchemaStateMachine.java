@@ -21,6 +21,7 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.SchemaErrorCode;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.AlterSchemaConfigRequest;
 import io.millrace.protocol.v1.DeleteSubjectRequest;
 import io.millrace.protocol.v1.DeleteSubjectResponse;
@@ -28,12 +29,14 @@ import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.SchemaConfig;
 import io.millrace.protocol.v1.SchemaConfig.Mode;
 import io.millrace.protocol.v1.SchemaConfigResponse;
+import io.millrace.protocol.v1.StateItem;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * The schema registry (decision 070). Pass the log to {@link #replay} first. Only {@link #size} is thread-safe.
@@ -96,7 +99,8 @@ public final class SchemaStateMachine
         boolean foundById = reply.hasResolved()
                 && reply.getResolved().getEntriesList().stream().allMatch(SchemaReply.Entry::hasSchema);
         foundById |= reply.hasProbed() && !reply.getProbed().getSizesList().contains(0);
-        if (emitted.isEmpty() && !foundById) {
+        // The runtime has confirmed the leadership for the copier, which reads too often for a barrier.
+        if (emitted.isEmpty() && !foundById && !command.hasReadCopy()) {
             emit("", BARRIER.toBuilder());
         }
         return new Decision<>(takeChange(), reply, Optional.empty());
@@ -129,8 +133,38 @@ public final class SchemaStateMachine
             case GET_CONFIG ->
                 reply.setConfig(queries.config(command.getGetConfig().getSubject()));
             case ALTER_CONFIG -> reply.setConfig(alter(command.getAlterConfig(), caller));
+            case READ_COPY -> reply.setItem(new SchemaCopies(table).read(command.getReadCopy()));
+            case WRITE_COPY -> reply.setItem(replace(command.getWriteCopy()));
             case TYPE_NOT_SET -> throw CommonMessages.UNKNOWN_COMMAND.asException();
         };
+    }
+
+    private StateItem replace(StateItem item) {
+        if (item.getName().startsWith(SchemaTable.ID_KEY) && item.getEncodedCount() > 0) {
+            requireSpace(Owner.NONE, item.getSerializedSize());
+        }
+        new SchemaCopies(table).replace(item).forEach(record -> emit("", record));
+        return StateItem.getDefaultInstance();
+    }
+
+    @Override
+    public boolean needsPrimary(SchemaCommand command) {
+        return command.hasRegister() || command.hasDelete() || command.hasAlterConfig();
+    }
+
+    @Override
+    public long sealedVersion() {
+        return table.counter().getSealedVersion();
+    }
+
+    @Override
+    public Stream<String> items() {
+        return Stream.of("");
+    }
+
+    @Override
+    public Stream<String> itemsChangedBy(String key, KeyedRecord<StoredSchemaRecord> record) {
+        return record.value().hasBarrier() ? Stream.empty() : items();
     }
 
     /** Returns the existing or new version, or empty if the revision is stale. */
@@ -335,7 +369,7 @@ public final class SchemaStateMachine
         });
     }
 
-    private static void permit(boolean condition, String problem) {
+    static void permit(boolean condition, String problem) {
         if (!condition) {
             throw SchemaErrorCode.NOT_PERMITTED.exception(problem);
         }
@@ -356,14 +390,32 @@ public final class SchemaStateMachine
     @Override
     public StateChange<KeyedRecord<StoredSchemaRecord>, SchemaReply> metadataChanged(
             ClusterMetadata metadata, long nowMillis) {
-        long recoveries = metadata.recoveryCount() - table.counter().getRecoveries();
+        Counter.Builder counter = table.counter().toBuilder();
+        long recoveries = metadata.recoveryCount() - counter.getRecoveries();
         if (recoveries > 0) {
-            Counter.Builder counter = Counter.newBuilder()
-                    .setLastId(table.counter().getLastId() + recoveries * IDS_PER_RECOVERY)
+            counter.setLastId(counter.getLastId() + recoveries * IDS_PER_RECOVERY)
                     .setRecoveries(metadata.recoveryCount());
+        }
+        ClusterRole role = metadata.role();
+        if (role.acceptsWrites() && role.epoch() > counter.getEpoch()) {
+            counter.setLastId(lastIdBefore(role.epoch(), counter.getLastId())).setEpoch(role.epoch());
+        } else if (role.kind() == ClusterRole.Kind.DEMOTED && role.version() > counter.getSealedVersion()) {
+            counter.setSealedVersion(role.version());
+        }
+        if (!counter.build().equals(table.counter())) {
             emit("", StoredSchemaRecord.newBuilder().setCounter(counter));
         }
         return takeChange();
+    }
+
+    /**
+     * Skips the ids that the previous primary may have issued. Successive epochs use odd and even blocks, so they differ
+     * even if nothing was copied between two switches.
+     */
+    private static long lastIdBefore(long epoch, long lastId) {
+        long block = Math.max(epoch, (lastId + IDS_PER_RECOVERY / 2) / IDS_PER_RECOVERY + 1);
+        long start = (block + (block + epoch) % 2) * IDS_PER_RECOVERY;
+        return start < Integer.MAX_VALUE ? start : (lastId + Integer.MAX_VALUE) / 2;
     }
 
     @Override

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 final class SchemaTable {
     private static final String COUNTER_KEY = "counter";
     static final String SUBJECT_KEY = "subject/";
-    private static final String ID_KEY = "id/";
+    static final String ID_KEY = "id/";
 
     /** The approximate heap size of a schema, reference, version or setting, apart from its strings. */
     private static final int ENTRY_BYTES = 400;
@@ -52,7 +52,7 @@ final class SchemaTable {
     private final Map<Integer, Set<Version>> versionsById = new HashMap<>();
     private final Map<Target, Set<Integer>> referrers = new HashMap<>();
     private long lastId;
-    private long recoveries;
+    private Counter stored = Counter.getDefaultInstance();
 
     SchemaTable(long bytesMax) {
         this.bytes = new Capacity("schema_bytes", bytesMax);
@@ -112,7 +112,7 @@ final class SchemaTable {
     }
 
     Counter counter() {
-        return Counter.newBuilder().setLastId(lastId).setRecoveries(recoveries).build();
+        return stored.toBuilder().setLastId(lastId).build();
     }
 
     int schemaCount() {
@@ -127,7 +127,7 @@ final class SchemaTable {
             case DELETION -> delete(record.getDeletion());
             case COUNTER -> {
                 lastId = Math.max(lastId, record.getCounter().getLastId());
-                recoveries = record.getCounter().getRecoveries();
+                stored = record.getCounter();
             }
             case BARRIER, TYPE_NOT_SET -> {}
         }
@@ -137,6 +137,7 @@ final class SchemaTable {
         Schema old = schemas.put(schema.getId(), schema);
         if (old != null) {
             bytes.add(Owner.ofAccount(old.getAccount()), -sizeOf(old));
+            removeFrom(idsByGuid, guidOf(old.getFingerprint()), old.getId());
             targets(old).forEach(target -> removeFrom(referrers, target, old.getId()));
         }
         bytes.add(Owner.ofAccount(schema.getAccount()), sizeOf(schema));
@@ -242,7 +243,7 @@ final class SchemaTable {
                         .map(it -> StoredSchemaRecord.newBuilder().setVersion(it)));
     }
 
-    private static int idOf(String key) {
+    static int idOf(String key) {
         return Integer.parseInt(key.substring(ID_KEY.length()));
     }
 }

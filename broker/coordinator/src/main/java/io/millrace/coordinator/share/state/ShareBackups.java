@@ -20,11 +20,13 @@ import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ImportStateResponse;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 
 /**
@@ -78,6 +80,33 @@ public final class ShareBackups {
                     exported.setPageEnd(message.sequence());
                 });
         return reply().setExported(exported.setState(page)).build();
+    }
+
+    /** Exports a group in one page. Each cursor ends before the first unfinished message that the page omits. */
+    static ShareReply exportCopy(ShareGroupState state) {
+        Map<PartitionKey, Long> ends = new HashMap<>();
+        state.cursors.forEach((key, cursor) -> ends.put(key, state.lanes.startOffset(key, cursor.getPosition())));
+        state.messages.stream()
+                .skip(MESSAGES_MAX)
+                .forEach(it -> ends.merge(it.source(), it.location().payloadOffset(), Math::min));
+        // A dead letter that was redriven individually can be ahead of its cursor, where no scan would find it.
+        BiPredicate<PartitionKey, Long> isScannedAgain = (key, offset) -> offset >= ends.getOrDefault(key, 0L)
+                && offset
+                        < state.cursors
+                                .getOrDefault(key, StoredCursor.getDefaultInstance())
+                                .getPosition();
+        var page = SharePortableState.newBuilder().putAllSettings(state.header.getOverridesMap());
+        state.cursors.forEach((key, cursor) -> {
+            List<Long> redriven = new ArrayList<>(cursor.getRedrivenOffsetsList());
+            redriven.removeIf(offset -> isScannedAgain.test(key, offset));
+            var lowered = cursor.toBuilder().setPosition(ends.getOrDefault(key, 0L));
+            page.addCursors(lowered.clearRedrivenOffsets().addAllRedrivenOffsets(redriven));
+        });
+        state.messages.stream()
+                .filter(it -> !isScannedAgain.test(it.source(), it.location().payloadOffset()))
+                .forEach(it -> page.addMessages(it.stored.toBuilder().setDelivery(portableDelivery(it))));
+        return reply().setExported(ShareReply.Exported.newBuilder().setState(page))
+                .build();
     }
 
     private String takeSnapshot(ShareGroupState state) {

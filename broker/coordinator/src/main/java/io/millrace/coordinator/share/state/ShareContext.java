@@ -8,6 +8,7 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -40,6 +41,9 @@ final class ShareContext {
 
     /** Whether every broker can read lanes. */
     boolean lanesEnabled;
+
+    /** Unless it accepts writes, no message changes its status, and no effect starts. */
+    ClusterRole role = ClusterRole.INITIAL;
 
     /** Unlike {@link #scans}, it includes the scans of deleted groups, which still occupy the runtime. */
     int scansInFlight;

@@ -257,22 +257,34 @@ final class ShareGroup {
 
     /** Returns when {@link #expire} has work to do. The periodic check also restarts scans that a limit held back. */
     long nextDeadlineMillis() {
-        return state.damaged ? Long.MAX_VALUE : Math.min(checkAtMillis, leases.nextDeadlineMillis());
+        return state.damaged
+                ? Long.MAX_VALUE
+                : Math.min(checkAtMillis, isActive() ? leases.nextDeadlineMillis() : Long.MAX_VALUE);
+    }
+
+    private boolean isActive() {
+        return context.role.acceptsWrites();
     }
 
     void expire() {
-        leases.expire();
+        if (isActive()) {
+            leases.expire();
+        }
         if (checkAtMillis <= context.nowMillis) {
             checkAtMillis = context.nowMillis + CHECK_INTERVAL_MILLIS;
             postponedScans.forEach(scans::cancel);
             postponedScans.clear();
-            backlog = BacklogReport.of(state, context.nowMillis);
+            backlog = isActive() ? BacklogReport.of(state, context.nowMillis) : BacklogReport.EMPTY;
             members.values().removeIf(session -> session.untilMillis() <= context.nowMillis);
         }
     }
 
     /** Starts the effects and ends the waits that the latest event has made possible. */
     void advance() {
+        if (!isActive()) {
+            chargeOwner();
+            return;
+        }
         boolean unused = state.cursors.isEmpty()
                 && state.messages.isEmpty()
                 && state.lanes.laneCount() == 0
@@ -307,7 +319,10 @@ final class ShareGroup {
     /** Returns whether the group has held nothing but its settings for too long. */
     boolean hasExpired() {
         long sinceMillis = state.header.getUnusedSinceMillis();
-        return sinceMillis != 0 && context.nowMillis - sinceMillis >= UNUSED_MILLIS_MAX && !retainsKafkaConfigs();
+        return isActive()
+                && sinceMillis != 0
+                && context.nowMillis - sinceMillis >= UNUSED_MILLIS_MAX
+                && !retainsKafkaConfigs();
     }
 
     /** Returns whether a later Kafka consumer may depend on the configs, for example to start at the earliest offset. */

@@ -21,6 +21,7 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -33,6 +34,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 
 /**
  * The share groups of one partition of {@code __shares} (KIP-932). Pass the log to {@link #replay}, and call
@@ -146,8 +148,54 @@ public final class ShareStateMachine
             case EXPORT_STATE -> decide(command, group -> backups.export(group.state, command.getExportState()));
             case IMPORT_STATE ->
                 decide(command, group -> ShareBackups.restore(group.state, command.getImportState(), context.limits));
+            case READ_COPY ->
+                groups.containsKey(command.getGroup())
+                        ? decide(command, group -> ShareBackups.exportCopy(group.state))
+                        : ShareMessages.DONE;
+            case WRITE_COPY -> replace(command);
+            case DELETE_COPY ->
+                groups.containsKey(command.getGroup()) ? withGroup(command, this::remove) : ShareMessages.DONE;
             case TYPE_NOT_SET -> ShareMessages.UNKNOWN;
         };
+    }
+
+    @Override
+    public boolean needsPrimary(ShareCommand command) {
+        return switch (command.getTypeCase()) {
+            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE, LEAVE, END_SESSION -> false;
+            default -> true;
+        };
+    }
+
+    /** A standby omits its damaged groups, so that the copier replaces them. */
+    @Override
+    public Stream<String> items() {
+        return groups.values().stream()
+                .filter(group -> !group.state.damaged || context.role.kind() != ClusterRole.Kind.STANDBY)
+                .map(group -> group.state.name);
+    }
+
+    /** All records have the group's key, so a failover finds either the old group or the whole new one. */
+    private ShareReply replace(ShareCommand command) {
+        // The trial comes first, because a refusal must not leave an empty group, which would skip its backlog.
+        var trial = new ShareGroupState(command.getGroup(), new ShareContext(context.limits));
+        ShareReply reply = ShareBackups.restore(trial, command.getWriteCopy(), context.limits);
+        if (reply.hasRejected()) {
+            return reply;
+        }
+        ShareGroup old = groups.get(command.getGroup());
+        Function<ShareGroup, ShareReply> fill = group -> {
+            ShareBackups.restore(group.state, command.getWriteCopy(), context.limits);
+            group.onLoaded();
+            return ShareMessages.DONE;
+        };
+        ShareCommand creation =
+                command.toBuilder().setImportState(command.getWriteCopy()).build();
+        if (old == null) {
+            return create(creation, fill);
+        }
+        remove(old);
+        return fill.apply(add(creation, false));
     }
 
     /** Runs a command on its group, unless that is damaged. */
@@ -212,8 +260,12 @@ public final class ShareStateMachine
         if (full.isPresent()) {
             return rejected(full.get());
         }
-        ShareGroup group = new ShareGroup(name, context);
-        groups.put(name, group);
+        return action.apply(add(command, settingsOnly));
+    }
+
+    private ShareGroup add(ShareCommand command, boolean settingsOnly) {
+        ShareGroup group = new ShareGroup(command.getGroup(), context);
+        groups.put(command.getGroup(), group);
         group.state.write(StoredShareGroup.newBuilder()
                 .putAllOverrides(command.getKafka() ? ShareSettings.KAFKA : Map.of())
                 .putAllOverrides(new TreeMap<>(command.getImportState().getSettingsMap()))
@@ -221,7 +273,7 @@ public final class ShareStateMachine
                 .setOwner(context.caller.principal())
                 .setOwnerExempt(context.caller.exempt())
                 .setWriter("share/" + command.getNonce() + "/" + context.nowMillis));
-        return action.apply(group);
+        return group;
     }
 
     /** Deletes the caller's oldest leftover configs, if that frees enough capacity for a new group. */
@@ -265,6 +317,10 @@ public final class ShareStateMachine
         if (!group.state.damaged && group.consumerCount() > 0) {
             return rejected(new GroupError.GroupNotEmpty(group.state.name, group.consumerCount()));
         }
+        return remove(group);
+    }
+
+    private ShareReply remove(ShareGroup group) {
         var tombstone = new KeyedRecord<>(
                 group.state.name, ShareGroupState.newRecord().setTombstone(true).build());
         group.releaseCapacities();
@@ -278,6 +334,7 @@ public final class ShareStateMachine
             ClusterMetadata metadata, long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
         isDeleted = metadata.deletedTopicIds();
+        context.role = metadata.role();
         context.lanesEnabled = metadata.featureLevel() >= FeatureRange.LANES;
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged) {

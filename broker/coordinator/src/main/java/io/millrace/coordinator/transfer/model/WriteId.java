@@ -41,6 +41,11 @@ public record WriteId(String writer, long number) {
         return count == 0 ? this : new WriteId(count + "#" + writer, number);
     }
 
+    /** Returns the identity in an epoch of the cluster's role. A failback may have discarded an earlier attempt. */
+    public WriteId inRoleEpoch(long roleEpoch) {
+        return roleEpoch == 0 ? this : new WriteId(roleEpoch + "@" + writer, number);
+    }
+
     /** Returns the lowest higher number with another producer id. A write with it may overtake this one. */
     public long nextIndependentNumber() {
         return ((number >> EPOCH_BITS) + 1) << EPOCH_BITS;

@@ -12,6 +12,7 @@ import io.millrace.protocol.v1.PauseCommitsResponse;
 import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.ShareGroupBackup;
+import io.millrace.protocol.v1.StateItem;
 import io.millrace.protocol.v1.UserBackup;
 import io.millrace.requests.Apis;
 import java.util.concurrent.CompletionStage;
@@ -58,5 +59,15 @@ final class BackupGrpcService implements BackupServicePowerApi {
     @Override
     public CompletionStage<PauseCommitsResponse> pauseCommits(PauseCommitsRequest request, Metadata metadata) {
         return apis.transactions().pauseCommits(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<StateItem> readState(StateItem request, Metadata metadata) {
+        return apis.stateCopies().readState(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<StateItem> writeState(StateItem request, Metadata metadata) {
+        return apis.stateCopies().writeState(request, CallContexts.of(metadata));
     }
 }

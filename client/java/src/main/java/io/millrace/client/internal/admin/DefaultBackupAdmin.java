@@ -26,6 +26,7 @@ import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.PauseCommitsRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
+import io.millrace.protocol.v1.StateItem;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -180,6 +181,17 @@ public final class DefaultBackupAdmin implements BackupAdmin {
             case TYPE_NOT_SET -> throw new IllegalArgumentException("the state entry has an unknown type");
         }
         return true;
+    }
+
+    @Override
+    public CompletableFuture<Bytes> copyState(Bytes request, boolean write) {
+        var method = write ? BackupServiceGrpc.getWriteStateMethod() : BackupServiceGrpc.getReadStateMethod();
+        try {
+            return caller.read(method, StateItem.parseFrom(request.asByteBuffer()))
+                    .thenApply(response -> Bytes.wrap(response.toByteArray()));
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("the state item is malformed", e);
+        }
     }
 
     private void commit(CommitOffsetsRequest request) {
