@@ -118,6 +118,7 @@ class AuthorizationTest {
                             + ScramCredential.decoy(ScramMechanism.SCRAM_SHA_256, "")
                                     .encode()
                                     .replace("$", "\\u0024") + "']}"),
+            entry("ReadState", "{'kind':'ROUTE'}"),
             entry("RegisterSchema", SCHEMA),
             entry("LookUpSchema", SCHEMA),
             entry("CheckSchema", SCHEMA),
@@ -166,6 +167,8 @@ class AuthorizationTest {
             "UnregisterBroker",
             "UNKNOWN_BROKER",
             "SkipStalledWrite",
+            "INVALID_REQUEST",
+            "WriteState",
             "INVALID_REQUEST",
             "RedriveDeadLetter",
             "INVALID_REQUEST",

@@ -11,6 +11,8 @@ import com.google.protobuf.Message;
 import com.google.protobuf.StringValue;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.Fence;
+import io.millrace.coordinator.format.ListItems;
 import io.millrace.coordinator.format.StalledWritesCommand;
 import io.millrace.coordinator.format.StalledWritesReply;
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
@@ -27,6 +29,7 @@ import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
 import io.millrace.testing.Await;
@@ -57,6 +60,7 @@ class CoordinatorActorTest {
     /** The committed batches, by base offset. */
     private final TreeMap<Long, Payload> log = new TreeMap<>();
 
+    private ClusterMetadata metadata = ClusterMetadata.EMPTY;
     private long logEnd;
     private final AtomicLong wallMillis = new AtomicLong();
     private long lastRequest;
@@ -78,6 +82,42 @@ class CoordinatorActorTest {
     }
 
     @Test
+    void readOnlyCoordinatorAcceptsOnlyTheCurrentCopier() {
+        metadata = Roles.of(Kind.STANDBY, 0);
+        start();
+        for (long version : new long[] {0, Roles.VERSION - 1, Roles.VERSION + 1}) {
+            sendFenced(Verb.PUT.of("a", "1"), CommonMessages.fence(version));
+            client.expectMessageClass(PartitionReply.Fenced.class);
+        }
+        sendFenced(Verb.PUT.of("a", "1"), CommonMessages.fence(Roles.VERSION));
+        expectWrite();
+    }
+
+    @Test
+    void copierReadsOnlyFromALeaderWithCurrentMetadata() {
+        start();
+
+        assertThat(listItems(0, 0)).isInstanceOf(PartitionReply.Coordinated.class);
+        assertThat(listItems(1, 0)).isInstanceOf(PartitionReply.Fenced.class);
+        assertThat(listItems(0, 1)).as("a successor has written").isInstanceOf(PartitionReply.NotLeader.class);
+    }
+
+    private PartitionReply listItems(long metadataIndex, long highWatermark) {
+        sendFenced(
+                ListItems.getDefaultInstance(),
+                Fence.newBuilder().setMetadataIndex(metadataIndex).build());
+        var check = partition.expectMessageClass(PartitionCommand.GetOffsets.class);
+        assertThat(check.mode().linearizable()).isTrue();
+        check.replyTo().tell(new PartitionReply.Offsets(check.requestId(), 0, highWatermark, Optional.empty()));
+        return client.receiveMessage();
+    }
+
+    private void sendFenced(Message command, Fence fence) {
+        coordinator.tell(new PartitionCommand.Coordinate(
+                ++lastRequest, CommonMessages.call(command, Owner.NONE, "", fence), 5_000, client.ref()));
+    }
+
+    @Test
     void stateIsLoadedAgainAfterTheClockSteps() {
         start();
         advance(60_000);
@@ -92,7 +132,7 @@ class CoordinatorActorTest {
 
     private void start(long checkpointBytes) {
         var settings = new CoordinatorSettings(
-                CaughtUpView.of(ClusterMetadata.EMPTY),
+                CaughtUpView.of(metadata),
                 () -> 0,
                 wallMillis::get,
                 new CoordinatorSettings.Limits(checkpointBytes, 2, 1 << 20, 2),

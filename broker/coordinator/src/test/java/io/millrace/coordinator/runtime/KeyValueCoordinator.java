@@ -197,6 +197,11 @@ final class KeyValueCoordinator
         }
 
         @Override
+        public boolean needsPrimary(StringValue command) {
+            return true;
+        }
+
+        @Override
         public OptionalLong nextDeadlineMillis() {
             return OptionalLong.empty();
         }

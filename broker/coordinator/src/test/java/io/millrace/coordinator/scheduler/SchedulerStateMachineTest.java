@@ -18,6 +18,7 @@ import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.Roles;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.scheduler.state.SchedulerClock;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
@@ -26,6 +27,7 @@ import io.millrace.coordinator.scheduler.state.SchedulerTable;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.standby.ClusterRole.Kind;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -53,6 +55,46 @@ class SchedulerStateMachineTest implements SchedulerClock {
     @Override
     public long upperMillis() {
         return now;
+    }
+
+    @Test
+    void readOnlyClusterNeitherDeliversNorChecksUntilItsPromotion() {
+        store(0, 100);
+        handle(request(0, 100, HALF, 0));
+        machine.metadataChanged(Roles.of(Kind.DEMOTED, 0), now);
+
+        assertThat(machine.sealedVersion()).isEqualTo(Roles.VERSION);
+        assertThat(advance(100_000).records()).isEmpty();
+        assertThat(machine.nextDeadlineMillis().orElseThrow()).isGreaterThan(now);
+        assertThat(machine.metadataChanged(Roles.of(Kind.PRIMARY, 0), now).effects())
+                .hasAtLeastOneElementOfType(SchedulerEffect.Write.class);
+    }
+
+    @Test
+    void standbyForgetsAMessageWithAnUnfinishedWrite() {
+        store(0, 0);
+        machine.metadataChanged(Roles.of(Kind.STANDBY, 1), now);
+        var remove = on(TOPIC);
+        remove.getRemoveBuilder().setTopicId(TOPIC).addIds(1);
+        handle(remove.build());
+        end(new SchedulerEffect.WriteFailed(lastWrite().number()));
+        advance(10_000);
+
+        assertThat(status(on(TOPIC).setCancel(1).build())).isEmpty();
+        assertThat(machine.metadataChanged(Roles.of(Kind.PRIMARY, 2), now).effects())
+                .isEmpty();
+    }
+
+    @Test
+    void eachEpochHasItsOwnIds() {
+        for (long epoch = 1; epoch < 600; epoch += 2) {
+            for (int i = 1; i <= 2; i++) {
+                machine.metadataChanged(Roles.of(Kind.PRIMARY, epoch), now);
+                long id = store(0, 100).getStored().getFirstId();
+                assertThat(id).isEqualTo((epoch << 40) + i);
+                handle(on(TOPIC).setCancel(id).build());
+            }
+        }
     }
 
     @Test

@@ -8,11 +8,13 @@ import io.millrace.coordinator.format.StoredGroupRecord;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.Roles;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -105,6 +107,21 @@ class GroupStateMachineTest {
         return GroupFixtures.expect(reply, GroupReply.OffsetsCommitted.class)
                 .getOutcomesList()
                 .get(0);
+    }
+
+    @Test
+    void retentionOfCopiedOffsetsStartsAtThePromotion() {
+        machine.metadataChanged(Roles.of(Kind.STANDBY, 0), now);
+        commit("", 0, 0, 5, false);
+        now += 3 * WEEK;
+        assertThat(machine.expire(now).records()).isEmpty();
+
+        machine = newMachine(); // It never sees the role STANDBY.
+        advance(3_600_000);
+        advance(WEEK - 3_600_000);
+        assertThat(machine.table().group(G)).isPresent();
+        advance(2 * 3_600_000);
+        assertThat(machine.table().group(G)).isEmpty();
     }
 
     @Test

@@ -12,10 +12,12 @@ import io.millrace.coordinator.format.StoredRouteRecord.Progress;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.Roles;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.node.security.RunAs;
+import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.v1.Route;
 import java.util.Collections;
 import java.util.HexFormat;
@@ -30,6 +32,28 @@ import org.junit.jupiter.api.Test;
 
 class RouteStateMachineTest {
     private final RouteStateMachine machine = new RouteStateMachine();
+
+    @Test
+    void replacementDropsThePendingWriteAndStartsAtThePromotion() {
+        create("a", 1, 2);
+        create("b", 2, 3);
+        machine.metadataChanged(Roles.of(Kind.STANDBY, 0), 0);
+        assertThat(endStep("a", new StepResult.Scanned(List.of(1L), Map.of(), 5, 5, 1, RouteCounts.NONE))
+                        .effects())
+                .isEmpty();
+
+        var cycle = creation("a", route(3, 2, RunAs.NONE), 1).toBuilder();
+        cycle.getCreateBuilder().setReplaces(true);
+        assertThat(machine.handle(cycle.build(), 0).records()).isEmpty();
+        assertThat(describe("a").getPartitions(0).getOffset()).isEqualTo(1);
+
+        cycle.getCreateBuilder().setDefinition(route(1, 4, RunAs.NONE));
+        assertThat(machine.handle(cycle.build(), 0).change().effects()).isEmpty();
+        assertThat(machine.expire(5_000).effects()).isEmpty();
+        assertThat(machine.metadataChanged(Roles.of(Kind.PRIMARY, 1), 0).effects())
+                .hasSize(1)
+                .noneMatch(it -> it.writesMessages());
+    }
 
     @Test
     void cyclesAreRefusedEvenThroughPausedRoutes() {

@@ -15,11 +15,14 @@ import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.StoredSchemaRecord;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.Roles;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.RecordError;
+import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.v1.RegisterSchemaRequest;
 import io.millrace.protocol.v1.SchemaConfig.Mode;
+import io.millrace.protocol.v1.StateItem;
 import io.millrace.protocol.v1.SubjectVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,6 +39,42 @@ class SchemaStateMachineTest {
     private final List<KeyedRecord<StoredSchemaRecord>> log = new ArrayList<>();
     private SchemaStateMachine machine = new SchemaStateMachine(BYTES_MAX);
     private Owner caller = Owner.NONE;
+
+    @Test
+    void successivePrimariesUseDifferentIdsEvenIfNothingWasCopied() {
+        register(schema("a", "x"));
+        var common = checkpoint(machine);
+        machine.metadataChanged(Roles.of(Kind.PRIMARY, 1), 0);
+        machine = load(checkpoint(machine));
+        machine.metadataChanged(Roles.of(Kind.PRIMARY, 1), 0);
+        assertThat(register(schema("a", "y"))).isEqualTo("v2 id1000001");
+
+        machine = load(common);
+        machine.metadataChanged(Roles.of(Kind.DEMOTED, 0), 0);
+        machine.metadataChanged(Roles.of(Kind.PRIMARY, 2), 0);
+        assertThat(register(schema("a", "z"))).isEqualTo("v2 id2000001");
+        assertThat(load(checkpoint(machine)).sealedVersion()).isEqualTo(Roles.VERSION);
+    }
+
+    @Test
+    void copyNeverLeavesAVersionWithoutItsSchema() {
+        register(schema("a", "x"));
+        List<SchemaCommand> writes = new ArrayList<>();
+        for (String key : List.of("subject/a", "id/1", "subject/a")) {
+            var item = StateItem.newBuilder().setName(key);
+            item.mergeFrom(
+                    send(SchemaCommand.newBuilder().setReadCopy(item).build()).getItem());
+            writes.add(SchemaCommand.newBuilder().setWriteCopy(item).build());
+        }
+        writes.add(SchemaCommand.newBuilder()
+                .setWriteCopy(StateItem.newBuilder().setName("id/1"))
+                .build());
+        var expected = checkpoint(machine);
+        machine = load(List.of());
+
+        assertThat(writes.stream().map(this::outcome)).containsExactly("42205", "ITEM", "ITEM", "42205");
+        assertThat(checkpoint(machine)).isEqualTo(expected);
+    }
 
     @Test
     void equalSchemasShareAnIdAndAddNoVersion() {

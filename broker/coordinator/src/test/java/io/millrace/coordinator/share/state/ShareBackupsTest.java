@@ -51,6 +51,14 @@ class ShareBackupsTest {
     }
 
     @Test
+    void copyEndsBeforeTheFirstOmittedMessage() {
+        SharePortableState copy = ShareBackups.exportCopy(source).getExported().getState();
+
+        assertThat(copy.getMessagesCount()).isEqualTo(1_000);
+        assertThat(copy.getCursors(0).getPosition()).isEqualTo(1_000);
+    }
+
+    @Test
     void repeatedPagesRestoreTheStateAtTheFirstPage() {
         var expected = source.snapshot();
         ShareReply.Exported first = start();

@@ -21,6 +21,7 @@ import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.Roles;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.share.ShareCoordinator;
 import io.millrace.node.capacity.Owner;
@@ -29,6 +30,7 @@ import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.ArrayList;
@@ -64,6 +66,24 @@ class ShareStateMachineTest {
 
     private final List<ShareEffect.WriteDeadLetters> stalled = new ArrayList<>();
     private Owner caller = Owner.NONE;
+
+    @Test
+    void standbyKeepsLeasesUntilTheCopierReplacesTheGroup() {
+        join(Map.of());
+        produce(0, 3);
+        assertThat(acquire("a", 3)).hasSize(3);
+        collect(machine.metadataChanged(Roles.of(Kind.STANDBY, 1), now));
+        int records = log.size();
+        advance(2 * ShareGroup.UNUSED_MILLIS_MAX);
+        var copy = send(command("g").setReadCopy(true)).getExported().getState().toBuilder();
+        assertThat(log).hasSize(records);
+
+        send(command("g").setNonce("copy").setWriteCopy(copy.removeMessages(1)));
+        assertThat(send(command("g").setReadCopy(true)).getExported().getState().getMessagesCount())
+                .isEqualTo(2);
+        failOver();
+        assertThat(acquire("b", 3)).containsExactly(0L, 2L);
+    }
 
     @Test
     void partlyRejectedHeartbeatRecordsItsConsumer() {
