@@ -160,11 +160,6 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
         copierClient(version).admin().deleteTopic(name);
     }
 
-    @Override
-    public void reserveIds(long version) {
-        // The coordinators skip ids by themselves when the epoch changes.
-    }
-
     /** Closes only the client that this object has created. */
     @Override
     public void close() {

@@ -104,7 +104,6 @@ public final class StandbyCommands extends CommandGroup {
                     switchFrom(primary.get(), switchover, held, session);
                 } else {
                     check(session.drainIdle());
-                    here.reserveIds(held.version()); // Its registry does not reveal deleted ids.
                     switchover.becomePrimary(held, 0);
                 }
             }

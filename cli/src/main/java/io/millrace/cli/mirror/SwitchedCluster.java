@@ -35,7 +35,4 @@ interface SwitchedCluster {
     void writeLedger(long version, Map<String, String> changes);
 
     void deleteTopic(long version, String name);
-
-    /** Skips the ids that a lost primary may have issued. */
-    void reserveIds(long version);
 }

@@ -151,7 +151,6 @@ record Switchover(SwitchedCluster here, String process) {
         here.writeLedger(role.version(), changes);
         ends.putAll(recordedEnds(topics, recorded));
         if (role.offsetGap() > 0) {
-            here.reserveIds(role.version());
             List<SealTarget> gaps = new ArrayList<>();
             ends.forEach((partition, end) ->
                     gaps.add(new SealTarget(partition, end + role.offsetGap(), end + role.offsetGap())));
