@@ -244,8 +244,13 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
         }
         State exported = exportState();
         List<String> problems = exported.importer().apply(progress.copiedEnds(exported.before()), false);
-        waiting = Objects.requireNonNullElse(waiting, exported);
+        waiting = Objects.requireNonNullElse(waiting, afterEarlyImport(exported));
         return problems;
+    }
+
+    /** The early import omits the scheduled messages that were delivered meanwhile, so their records are needed too. */
+    private State afterEarlyImport(State state) {
+        return new State(nowMillis(), state.before(), state.importer());
     }
 
     private List<String> importState(State state, Map<TopicPartition, Long> ends) {
@@ -274,6 +279,7 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
         apply(observe(), true);
         State state = exportState();
         List<String> problems = new ArrayList<>(state.importer().apply(mirror.positions(), false));
+        state = afterEarlyImport(state);
         copyStableRecords();
         progress.onCopied(mirror.positions(), source.takeTransactional());
         if (progress.hasRecordsOf(state.millis())) { // An open transaction can prevent that.
