@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.List;
 import java.util.Map;
@@ -15,10 +16,10 @@ import org.apache.kafka.common.Uuid;
  * format must not change. Pure.
  *
  * <pre>
- * UUID        CLUSTER/EPOCH TOPIC_ID      the topic is a copy of that one
- * doubt UUID  TEXT                        the copy may differ from it
- * end UUID    EPOCH TOPIC_ID END,END,...  where the partitions ended when that epoch did; "-" if it was no copy
- * synced      MILLIS                      a wall-clock time at which all copies were complete
+ * UUID        CLUSTER/EPOCH SOURCE_ID         the topic is a copy of that one
+ * doubt UUID  TEXT                            the copy may differ from it
+ * end UUID    EPOCH ID SOURCE_ID END,END,...  where the partitions ended with that epoch; the source may be "-"
+ * synced      MILLIS                          a wall-clock time at which all copies were complete
  * </pre>
  */
 final class Lineage {
@@ -27,9 +28,9 @@ final class Lineage {
     static final String SYNCED = "synced";
 
     /** The point of divergence of a topic. Below the ends, it has the records of the source. */
-    record Divergence(UUID copy, String sourceId, List<Long> ends) {
+    record Divergence(String copyId, String sourceId, List<Long> ends) {
         String encode(long epoch) {
-            return epoch + " " + sourceId + " "
+            return epoch + " " + copyId + " " + sourceId + " "
                     + ends.stream().map(String::valueOf).collect(Collectors.joining(","));
         }
     }
@@ -41,10 +42,8 @@ final class Lineage {
         return standby.peer().clusterId() + "/" + standby.epoch();
     }
 
-    /** Returns a UUID as Kafka's client prints it. */
-    static String topicId(UUID uuid) {
-        return new Uuid(uuid.getMostSignificantBits(), uuid.getLeastSignificantBits()).toString();
-    }
+    /** Returns the id as {@link SourceCluster} reports it to a standby. */
+static String topicId(TopicIdentity topic) { return Long.toString(topic.id()); }
 
     /** Returns the id of the primary's topic of which this one is a true copy. */
     static Optional<String> sourceOf(UUID topic, ClusterRole standby, Map<String, String> ledger) {
@@ -59,14 +58,13 @@ final class Lineage {
         Map<UUID, Divergence> found = new TreeMap<>();
         ledger.forEach((key, value) -> {
             if (key.startsWith(END) && value.startsWith(epoch + " ")) {
-                String[] fields = value.split(" ", 3);
+                String[] fields = value.split(" ", 4);
                 UUID copy = UUID.fromString(key.substring(END.length()));
                 found.put(
                         copy,
                         new Divergence(
-                                copy,
-                                fields[1],
-                                Stream.of(fields[2].split(","))
+                                fields[1], fields[2],
+                                Stream.of(fields[3].split(","))
                                         .map(Long::valueOf)
                                         .toList()));
             }

@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import org.apache.kafka.common.Uuid;
 import io.millrace.cli.mirror.CodecDeserializer.Decoded;
 import io.millrace.cli.support.CliException;
 import io.millrace.client.consumer.OffsetAndMetadata;
@@ -81,10 +82,12 @@ final class SourceCluster implements AutoCloseable {
     private final Admin admin;
     private final KafkaConsumer<Decoded, Decoded> consumer;
     private final Duration timeout;
+private final boolean shortTopicIds;
     private final Set<TopicPartition> transactional = new HashSet<>();
 
     SourceCluster(MirrorOptions options, Duration timeout) {
         this.timeout = timeout;
+this.shortTopicIds = options.shortTopicIds;
         Properties properties = new Properties();
         int millis = (int) Math.min(timeout.toMillis(), Integer.MAX_VALUE);
         properties.putAll(Map.of(
@@ -153,7 +156,7 @@ final class SourceCluster implements AutoCloseable {
         return await(admin.describeTopics(names).allTopicNames()).values().stream()
                 .map(topic -> new Topic(
                         topic.name(),
-                        topic.topicId().toString(),
+                        format(topic.topicId()),
                         topic.partitions().size(),
                         settingsOf(Objects.requireNonNull(configs.get(resource(topic.name()))))))
                 .toList();
@@ -163,7 +166,7 @@ final class SourceCluster implements AutoCloseable {
     boolean isDeleted(String name, String id) {
         try {
             return await(admin.describeTopics(List.of(name)).allTopicNames()).values().stream()
-                    .noneMatch(topic -> topic.topicId().toString().equals(id));
+                    .noneMatch(topic -> format(topic.topicId()).equals(id));
         } catch (CompletionException e) {
             if (e.getCause() instanceof UnknownTopicOrPartitionException) {
                 return true;
@@ -172,7 +175,11 @@ final class SourceCluster implements AutoCloseable {
         }
     }
 
-    private static ConfigResource resource(String topic) {
+    private String format(Uuid topicId) {
+return shortTopicIds ? Long.toString(topicId.getLeastSignificantBits()) : topicId.toString();
+}
+
+private static ConfigResource resource(String topic) {
         return new ConfigResource(ConfigResource.Type.TOPIC, topic);
     }
 

@@ -107,6 +107,7 @@ abstract class StandbyCommand extends ClientCommand {
         options.validate(this);
         options.from = from;
         options.config = config;
+options.shortTopicIds = true;
         options.skipDeleted = true; // The primary does not have these records either.
         if (primary.isPresent()
                 && (options.acls

@@ -232,7 +232,7 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
         return primary == null
                 ? source.isDeleted(topic, sourceId)
                 : primary.standby().describe().topics().stream()
-                        .noneMatch(it -> Lineage.topicId(it.uuid()).equals(sourceId));
+                        .noneMatch(it -> Lineage.topicId(it).equals(sourceId));
     }
 
     /** Returns the problems of the early import. Those of the full import stay until the next one. */
@@ -306,7 +306,7 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
         sealed.forEach((it, end) -> ends.put(new TopicPartition(it.topic(), it.partition()), end));
         var sample = new Sample(nowMillis(), Map.of(), mirror.listTopics(), ends);
         Switchover.refuseIf(
-                topics.stream().anyMatch(it -> !sample.idOf(it.name()).equals(Lineage.topicId(it.uuid()))),
+                topics.stream().anyMatch(it -> !sample.idOf(it.name()).equals(Lineage.topicId(it))),
                 "the primary's topics have just changed; repeat the command");
         apply(new Observation(sample, Map.of()), true);
         return finish(ends, state.join());

@@ -141,8 +141,7 @@ record Switchover(SwitchedCluster here, String process) {
         Map<String, String> changes = new TreeMap<>();
         for (TopicIdentity topic : topics) {
             if (!recorded.containsKey(topic.uuid())) {
-                var added = new Divergence(
-                        topic.uuid(),
+                var added = new Divergence(Lineage.topicId(topic),
                         Lineage.sourceOf(topic.uuid(), role, ledger).orElse("-"),
                         partitionsOf(topic).map(it -> ends.getOrDefault(it, 0L)).toList());
                 changes.put(Lineage.END + topic.uuid(), added.encode(role.epoch()));
@@ -246,7 +245,7 @@ record Switchover(SwitchedCluster here, String process) {
         var plan = new FailbackPlan(new ArrayList<>(), new ArrayList<>(), new TreeMap<>(), new ArrayList<>());
         plan.origins().put(Lineage.SYNCED, ledger.getOrDefault(Lineage.SYNCED, ""));
         for (TopicIdentity topic : topics) {
-            Divergence divergence = bySource.get(Lineage.topicId(topic.uuid()));
+            Divergence divergence = bySource.get(Lineage.topicId(topic));
             List<Long> common = divergence == null ? List.of() : divergence.ends();
             // The records of a compacted tail may have replaced common ones.
             long tailMax = compacted.contains(topic.name()) ? 0 : gap;
@@ -263,7 +262,7 @@ record Switchover(SwitchedCluster here, String process) {
             }
             if (divergence != null && seals.size() == topic.partitions() && common.size() == topic.partitions()) {
                 plan.seals().addAll(seals);
-                plan.origins().put(topic.uuid().toString(), origin + " " + Lineage.topicId(divergence.copy()));
+                plan.origins().put(topic.uuid().toString(), origin + " " + divergence.copyId());
                 plan.origins().put(Lineage.DOUBT + topic.uuid(), "");
             } else {
                 plan.deleted().add(topic.name());

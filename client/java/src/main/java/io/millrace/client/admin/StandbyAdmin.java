@@ -37,10 +37,11 @@ public interface StandbyAdmin {
      * A topic.
      *
      * @param name its name
-     * @param uuid its id, which differs between a topic and its copy
+     * @param id its id within the cluster, which is also the lower half of its id in the Kafka protocol
+     * @param uuid its global id, which differs between a topic and its copy
      * @param partitions the partition count
      */
-    record TopicIdentity(String name, UUID uuid, int partitions) {}
+    record TopicIdentity(String name, long id, UUID uuid, int partitions) {}
 
     /**
      * A partition to seal.

@@ -80,7 +80,7 @@ final class ModelCluster implements SwitchedCluster {
     @Override
     public Status describe() {
         beforeCall.run();
-        var listed = topics.keySet().stream().map(name -> new TopicIdentity(name, topic(name).uuid, 1)).toList();
+        var listed = topics.keySet().stream().map(name -> new TopicIdentity(name, topic(name).uuid.getMostSignificantBits(), topic(name).uuid, 1)).toList();
         return new Status(id, role(), Optional.empty(), Duration.ZERO, listed, 0);
     }
 
@@ -137,6 +137,5 @@ final class ModelCluster implements SwitchedCluster {
         topics.remove(name);
     }
 
-    @Override
-    public void reserveIds(long version) { call(version); }
+    
 }

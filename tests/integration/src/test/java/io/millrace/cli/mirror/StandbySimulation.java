@@ -144,7 +144,7 @@ public final class StandbySimulation {
     private void copy(Copier copier, boolean toTheEnd) {
         ModelCluster target = copier.target;
         other(target).topics.forEach((name, source) -> {
-            String origin = Lineage.originOf(copier.held) + " " + Lineage.topicId(source.uuid);
+            String origin = Lineage.originOf(copier.held) + " " + source.uuid.getMostSignificantBits();
             if (!target.topics.containsKey(name) && target.role().equals(copier.held)) { target.ledger.put(target.create(name).uuid.toString(), origin); }
             ModelTopic copy = target.topic(name);
             Switchover.refuseIf(!origin.equals(target.ledger.get(copy.uuid.toString())), "the topic is not a copy");
