@@ -38,7 +38,7 @@ public final class FailbackExport {
             FetchOptions.DEFAULT.withWaitMax(Duration.ZERO).withLinearizable(true);
     static final int ITEMS_PER_PROGRESS_LINE = 100_000;
 
-    /** The offsets from {@code from} up to, but without, {@code until}. They may extend beyond the log on both sides. */
+    /** The offsets from {@code from} up to, but without, {@code until}. They may lie outside the log. */
     public record Range(TopicPartition partition, long from, long until) {}
 
     private final MillraceClient oldPrimary;

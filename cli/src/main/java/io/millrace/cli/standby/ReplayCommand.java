@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Write the export of a failback to the primary.",
             "",
-            "Records keep their partitions, order and timestamps, and get new offsets. In a compacted topic, they replace"
+            "Records keep their partitions, order and timestamps, with new offsets. In a compacted topic, they replace"
                     + " newer values of their keys. Schemas and scheduled messages keep their ids.",
             "",
             ReplayCommand.REPEAT
@@ -133,7 +133,7 @@ public final class ReplayCommand extends ClientCommand {
     }
 
     /**
-     * Adds exported schemas to a registry's contents. If both clusters have used a version number, the exported versions
+     * Adds exported schemas to a snapshot. If both clusters have used a version number, the exported versions
      * get a subject of their own. Appending them would make an unchecked schema the latest one of the subject.
      */
     static RegistrySnapshot merge(RegistrySnapshot registry, List<Schema> exported, List<String> warnings) {
