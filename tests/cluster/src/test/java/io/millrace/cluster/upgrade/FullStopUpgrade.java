@@ -91,7 +91,8 @@ final class FullStopUpgrade {
         open.commitTransaction();
         client.transactionalProducer("abandoned").inTransaction(next -> send(next, "ledger", "k", "new"));
         awaitValues("ledger", "committed", "open", "new");
-        cluster.useLevel2("ledger");
+        cluster.raiseLevel();
+cluster.useLevel2("ledger");
         awaitValues("ledger", "committed", "open", "new");
         cluster.checkLogs();
         cluster.checkOldBuildIsRefused(/* alsoWithoutData= */ false);

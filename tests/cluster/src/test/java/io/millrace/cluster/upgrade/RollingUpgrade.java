@@ -1,5 +1,9 @@
 package io.millrace.cluster.upgrade;
 
+import io.millrace.protocol.Bytes;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.Producer;
 import static io.millrace.cluster.upgrade.UpgradedCluster.IDS;
 
 import io.millrace.client.common.MillraceException;
@@ -15,7 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** A rolling upgrade, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
+/** A rolling upgrade from 2.0.0, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
 final class RollingUpgrade {
     private static final int PARTITIONS = 3;
     private static final int RECORDS_PER_SECOND = 12;
@@ -23,7 +27,12 @@ final class RollingUpgrade {
     /** The default rates saturate two cores, and a broker then takes a minute to restart. */
     private static final Duration BURST_INTERVAL = Duration.ofSeconds(2);
 
-    private final UpgradedCluster cluster;
+    private static final String NEEDS_LEVEL_3 = "feature level 3, but the cluster has level 2";
+private static final String SET_PRIORITY = "queue configure ranked --config priority=key=='urgent'?9:0 --config priority.strict=true";
+private static final String SET_QUOTA = "quota set --client-id importer --request-percentage 50";
+private static final String RESUME = "standby resume --dry-run";
+
+private final UpgradedCluster cluster;
     private final List<String> addresses;
     private int restarts;
 
@@ -52,8 +61,10 @@ final class RollingUpgrade {
             cluster.awaitHealthy();
             cluster.log("the workloads are running");
 
-            upgradeTwice(load);
-            cluster.useLevel2(Load.topic());
+            // Each build must then continue the other's manifests in the object store.
+cluster.useLevel2(Load.topic());
+upgradeTwice(load);
+useLevel3();
 
             transfers.stopFaultsAndInput();
             queues.stopInput();
@@ -76,11 +87,11 @@ final class RollingUpgrade {
     /** The oldest member is the controller, so the first check meets an old controller, and the second a new one. */
     private void upgradeTwice(Load load) throws Exception {
         restart(1, Step.UPGRADE, load);
-        checkLevel2IsRefused(1, "remote.storage.enable");
+        checkMixedCluster(1);
         restart(2, Step.UPGRADE, load);
         restart(3, Step.UPGRADE, load);
         restart(1, Step.ROLL_BACK, load);
-        checkLevel2IsRefused(2, "need feature level 2");
+        checkMixedCluster(2);
         restart(2, Step.KILL_AND_ROLL_BACK, load);
         restart(3, Step.ROLL_BACK, load);
         for (int id : IDS) {
@@ -126,10 +137,32 @@ final class RollingUpgrade {
         }
     }
 
-    private void checkLevel2IsRefused(int newBroker, String tieringError) throws Exception {
-        String through = " -b " + addresses.get(newBroker - 1);
-        cluster.expect(1, "supports only level 1", "cluster features upgrade" + through);
-        cluster.expect(1, tieringError, "topic create early --config remote.storage.enable=true" + through);
-        cluster.expect(1, "need feature level 2", "schema register early" + through, cluster.schemaFile());
-    }
+    private void checkMixedCluster(int newBroker) throws Exception {
+String through = " -b " + addresses.get(newBroker - 1);
+cluster.expect(1, "supports levels 1 to 2", "cluster features upgrade --level 3" + through);
+cluster.expect(1, NEEDS_LEVEL_3, SET_QUOTA + through);
+cluster.expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end" + through);
+// Level 3 adds fields to a quota, which the old build would refuse in the metadata log.
+cluster.expect(0, "", "quota set user" + newBroker + " --produce 1MiB" + through);
+}
+
+private void useLevel3() throws Exception {
+cluster.expect(1, NEEDS_LEVEL_3, SET_PRIORITY);
+cluster.expect(1, NEEDS_LEVEL_3, RESUME);
+cluster.raiseLevel();
+cluster.expect(0, "importer", SET_QUOTA);
+cluster.expect(0, "primary", RESUME);
+cluster.expect(0, "urgent", SET_PRIORITY);
+
+cluster.client.admin().createTopic("ranked", 1, 3);
+try (Producer producer = cluster.client.newProducer()) {
+for (String key : List.of("normal", "urgent")) {
+producer.send(ProducerRecord.of("ranked", Bytes.utf8(key), Bytes.utf8("job"))).join();
+}
+}
+try (QueueConsumer queue = cluster.client.queue("ranked", "ranked")) {
+long first = queue.receive(1, Await.TIMEOUT).get(0).record().offset();
+cluster.checkEqual("the offset of the first delivery", first, 1L);
+}
+}
 }

@@ -27,16 +27,21 @@ final class UpgradedCluster {
     final Path oldBuild;
     final MillraceClient client;
     private final Path directory;
+private final int oldLevel;
     private final long startNanos = System.nanoTime();
     private int failures;
     private int refusals;
 
-    UpgradedCluster(Path directory, Path oldBuild) throws IOException {
-        this.directory = directory;
-        this.oldBuild = oldBuild;
-        this.brokers = ProcessCluster.secure(directory, IDS.size(), id -> SETTINGS);
-        this.client = brokers.client();
+    /** Creates a stopped cluster. {@code oldLevel} is the highest feature level of the old build. */
+UpgradedCluster(Path directory, Path oldBuild, int oldLevel) throws IOException {
         Files.createDirectory(directory.resolve("store"));
+this.directory = directory;
+        this.oldBuild = oldBuild;
+        this.oldLevel = oldLevel;
+String store = oldLevel == 1 ? "" : "millrace.remote-storage.url = \"" + storeUrl() + "\"\n";
+this.brokers = ProcessCluster.secure(directory, IDS.size(), id -> SETTINGS + store);
+        this.client = brokers.client();
+        
     }
 
     /** Starts all brokers with the old build, and creates the {@link LoadUser}. */
@@ -58,8 +63,10 @@ final class UpgradedCluster {
     void startNew(int id) throws IOException {
         brokers.start(
                 id,
-                "-Dmillrace.remote-storage.url=" + directory.resolve("store").toUri());
-    }
+                "-Dmillrace.remote-storage.url=" + storeUrl());
+}
+
+private String storeUrl() { return directory.resolve("store").toUri().toString(); }
 
     void stop(int id) throws InterruptedException {
         checkEqual("the exit code of broker " + id, brokers.stop(id), 0);
@@ -96,7 +103,7 @@ final class UpgradedCluster {
                 "expected exit code " + exitCode + " and '" + output + "', but got " + result);
     }
 
-    Path schemaFile() throws IOException {
+    private Path schemaFile() throws IOException {
         return Files.writeString(
                 directory.resolve("payment.avsc"),
                 """
@@ -104,9 +111,10 @@ final class UpgradedCluster {
                 """);
     }
 
-    /** Raises the level, uses a schema, and tiers a topic until its oldest records are only in the store. */
+    void raiseLevel() throws Exception { expect(0, "the feature level is now 3", "cluster features upgrade"); }
+
+/** Uses a schema, and tiers a topic until its oldest records are only in the store. */
     void useLevel2(String topic) throws Exception {
-        expect(0, "the feature level is now 3", "cluster features upgrade");
         Map<String, String> tiered = Map.of(
                 "remote.storage.enable", "true",
                 "remote.upload.interval.ms", "1000",
@@ -136,7 +144,7 @@ final class UpgradedCluster {
 
     /** Checks that a rollback fails at the highest level, and that the attempt does no harm. */
     void checkOldBuildIsRefused(boolean alsoWithoutData) throws Exception {
-        String error = "the cluster has feature level 3, but this broker supports only level 1";
+        String error = "the cluster has feature level 3, but this broker supports " + (oldLevel == 1 ? "only level 1" : "levels 1 to " + oldLevel);
         stop(3);
         startOld(3);
         awaitRefusal(3, error);
