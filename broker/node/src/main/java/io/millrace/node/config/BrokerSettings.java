@@ -110,9 +110,7 @@ public record BrokerSettings(
                 TopicSetting.MAX_MESSAGE_BYTES, (long) messageBytesMax);
     }
 
-    public long producerExpiryMillis() {
-        return partition.producerExpiryMillis();
-    }
+    
 
     /** Returns the addresses that the broker listens on. */
     public List<ListenAddress> listenAddresses() {
@@ -241,9 +239,7 @@ public record BrokerSettings(
      * @param balancer empty if leaders are transferred only on request
      */
     public record LeaderBalance(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) {
-        public boolean isEnabled() {
-            return balancer.isPresent();
-        }
+        
     }
 
     /**
