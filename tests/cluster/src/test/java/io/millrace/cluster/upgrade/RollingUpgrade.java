@@ -151,7 +151,7 @@ cluster.expect(1, NEEDS_LEVEL_3, SET_PRIORITY);
 cluster.expect(1, NEEDS_LEVEL_3, RESUME);
 cluster.raiseLevel();
 cluster.expect(0, "importer", SET_QUOTA);
-cluster.expect(0, "primary", RESUME);
+cluster.expect(0, "would accept writes", RESUME);
 cluster.expect(0, "urgent", SET_PRIORITY);
 
 cluster.client.admin().createTopic("ranked", 1, 3);
