@@ -1,11 +1,5 @@
 package io.millrace.integration;
 
-import java.util.stream.LongStream;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.protocol.v1.StateEntry;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
-import io.millrace.protocol.standby.ClusterRole.Kind;
-import io.millrace.protocol.standby.ClusterRole;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -13,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
 import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
@@ -31,6 +26,9 @@ import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.v1.StateEntry;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.StoppedClusters;
@@ -51,7 +49,9 @@ import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
@@ -82,11 +82,11 @@ class DataFixtureTest {
     private static final Quota HALF_A_THREAD = requestPercentage(50);
 
     private static final Map<String, String> KEEP_FOREVER = Map.of("retention.ms", "unlimited");
-private static final ClusterRole.Peer PEER = new ClusterRole.Peer("other", "other.example:9092");
-private static final int GAP_END = 1_000;
-private static final int LAST_JOB = 1_000;
+    private static final ClusterRole.Peer PEER = new ClusterRole.Peer("other", "other.example:9092");
+    private static final int GAP_END = 1_000;
+    private static final int LAST_JOB = 1_000;
 
-static IntStream levels() {
+    static IntStream levels() {
         return IntStream.rangeClosed(FeatureRange.SUPPORTED.min(), FeatureRange.SUPPORTED.max());
     }
 
@@ -120,9 +120,11 @@ static IntStream levels() {
             if (level < FeatureRange.COMMIT_PAUSE) {
                 checkBackupWithoutPause(cluster, client, backup);
             }
-            if (level >= FeatureRange.LANES) { checkLanes(client); }
-checkRoleAndSeal(client, level);
-checkFairQueueSettings(client, level);
+            if (level >= FeatureRange.LANES) {
+                checkLanes(client);
+            }
+            checkRoleAndSeal(client, level);
+            checkFairQueueSettings(client, level);
             checkTiering(client, level);
             checkQuotas(client, level);
         }
@@ -160,46 +162,56 @@ checkFairQueueSettings(client, level);
     }
 
     private static void checkLanes(MillraceClient client) throws IOException {
-assertThat(hasLanes(client)).isTrue();
-assertThat(client.queueAdmin().describeGroup("fair").largestKeys().get(0).key()).isEqualTo("noisy");
-try (QueueConsumer queue = client.queue("fair", "jobs")) {
-QueueMessage urgent = receive(queue);
-assertThat(urgent.record().offset()).isEqualTo(LAST_JOB);
-urgent.ack().join();
-List<Long> offsets = new ArrayList<>();
-while (offsets.size() < LAST_JOB - 1) {
-List<QueueMessage> messages = queue.receive(100, Duration.ofMinutes(1));
-assertThat(messages).isNotEmpty();
-messages.forEach(message -> offsets.add(message.record().offset()));
-messages.stream().map(QueueMessage::ack).toList().forEach(CompletableFuture::join);
-}
-assertThat(offsets).hasSameElementsAs(LongStream.range(1, LAST_JOB).boxed().toList());
-}
-}
+        assertThat(hasLanes(client)).isTrue();
+        assertThat(client.queueAdmin()
+                        .describeGroup("fair")
+                        .largestKeys()
+                        .get(0)
+                        .key())
+                .isEqualTo("noisy");
+        try (QueueConsumer queue = client.queue("fair", "jobs")) {
+            QueueMessage urgent = receive(queue);
+            assertThat(urgent.record().offset()).isEqualTo(LAST_JOB);
+            urgent.ack().join();
+            List<Long> offsets = new ArrayList<>();
+            while (offsets.size() < LAST_JOB - 1) {
+                List<QueueMessage> messages = queue.receive(100, Duration.ofMinutes(1));
+                assertThat(messages).isNotEmpty();
+                messages.forEach(message -> offsets.add(message.record().offset()));
+                messages.stream().map(QueueMessage::ack).toList().forEach(CompletableFuture::join);
+            }
+            assertThat(offsets)
+                    .hasSameElementsAs(LongStream.range(1, LAST_JOB).boxed().toList());
+        }
+    }
 
-private static boolean hasLanes(MillraceClient client) throws IOException {
-List<Bytes> entries = new ArrayList<>();
-client.backups().exportState(entries::add);
-for (Bytes entry : entries) {
-if (StateEntry.parseFrom(entry.toByteArray()).hasShareLanes()) { return true; }
-}
-return false;
-}
+    private static boolean hasLanes(MillraceClient client) throws IOException {
+        List<Bytes> entries = new ArrayList<>();
+        client.backups().exportState(entries::add);
+        for (Bytes entry : entries) {
+            if (StateEntry.parseFrom(entry.toByteArray()).hasShareLanes()) {
+                return true;
+            }
+        }
+        return false;
+    }
 
-private static void checkRoleAndSeal(MillraceClient client, int level) {
-if (level < FeatureRange.STANDBY) {
-assertThat(client.standby().status().role()).isEqualTo(ClusterRole.INITIAL);
-assertThatThrownBy(() -> client.standby().describe()).hasMessageContaining("features upgrade");
-ClusterRole demoted = ClusterRole.INITIAL.next(Kind.DEMOTED, "fixture").withPeer(PEER);
-assertThatThrownBy(() -> client.standby().changeRole(demoted)).hasMessageContaining("features upgrade");
-return;
-}
-assertThat(client.standby().describe().role()).isEqualTo(new ClusterRole(Kind.PRIMARY, 2, 7, PEER, 0, "fixture"));
-sendToSealed(client, "new");
-assertThat(read(client, "sealed", GAP_END + 2)).containsExactly("0:common", "1000:later", "1001:new");
-}
+    private static void checkRoleAndSeal(MillraceClient client, int level) {
+        if (level < FeatureRange.STANDBY) {
+            assertThat(client.standby().status().role()).isEqualTo(ClusterRole.INITIAL);
+            assertThatThrownBy(() -> client.standby().describe()).hasMessageContaining("features upgrade");
+            ClusterRole demoted =
+                    ClusterRole.INITIAL.next(Kind.DEMOTED, "fixture").withPeer(PEER);
+            assertThatThrownBy(() -> client.standby().changeRole(demoted)).hasMessageContaining("features upgrade");
+            return;
+        }
+        assertThat(client.standby().describe().role())
+                .isEqualTo(new ClusterRole(Kind.PRIMARY, 2, 7, PEER, 0, "fixture"));
+        sendToSealed(client, "new");
+        assertThat(read(client, "sealed", GAP_END + 2)).containsExactly("0:common", "1000:later", "1001:new");
+    }
 
-private static void checkQuotas(MillraceClient client, int level) {
+    private static void checkQuotas(MillraceClient client, int level) {
         if (level < FeatureRange.CLIENT_QUOTAS) {
             QuotaEntity user = new QuotaEntity("User:alice", "");
             assertThatThrownBy(() -> client.security().alterQuota(user, HALF_A_THREAD))
@@ -289,7 +301,7 @@ private static void checkQuotas(MillraceClient client, int level) {
             }
             client.security().alterQuota(IMPORTER, HALF_A_THREAD);
             failBackAndPromote(client);
-for (int i = 0; i < 20; i++) { // grows the metadata log until a snapshot holds the changes above
+            for (int i = 0; i < 20; i++) { // grows the metadata log until a snapshot holds the changes above
                 client.admin().alterTopic("orders", Map.of("segment.bytes", Integer.toString(100_000 + i)), List.of());
             }
             client.routes().create("europe", "orders", "routed", "key == 'eu'", true);
@@ -297,12 +309,12 @@ for (int i = 0; i < 20; i++) { // grows the metadata log until a snapshot holds 
             writeTransactions(client);
             tierPayments(client);
             writeCompactedTopic(client);
-writeLanes(client);
+            writeLanes(client);
             assertThat(read(client, "routed", 2)).hasSize(2);
             // These two changes follow the last snapshot, so the log has the command too.
-changeRole(client, Kind.DEMOTED, 2);
-changeRole(client, Kind.PRIMARY, 2);
-Instant due = client.scheduler()
+            changeRole(client, Kind.DEMOTED, 2);
+            changeRole(client, Kind.PRIMARY, 2);
+            Instant due = client.scheduler()
                     .schedule(ProducerRecord.of("reminders", Bytes.utf8("due")), Duration.ofSeconds(20))
                     .join()
                     .deliverAt();
@@ -315,48 +327,63 @@ Instant due = client.scheduler()
     }
 
     /** Leaves a partition with a seal, a discarded record and a gap. */
-private static void failBackAndPromote(MillraceClient client) {
-client.admin().createTopic("sealed", 1, 1, KEEP_FOREVER);
-sendToSealed(client, "common");
-sendToSealed(client, "discarded");
-changeRole(client, Kind.DEMOTED, 0);
-long version = changeRole(client, Kind.FAILING_BACK, 1);
-client.standby().seal(version, List.of(new SealTarget(new TopicPartition("sealed", 0), 1, GAP_END)));
-changeRole(client, Kind.STANDBY, 1);
-changeRole(client, Kind.PROMOTING, 1);
-changeRole(client, Kind.PRIMARY, 2);
-sendToSealed(client, "later");
-}
+    private static void failBackAndPromote(MillraceClient client) {
+        client.admin().createTopic("sealed", 1, 1, KEEP_FOREVER);
+        sendToSealed(client, "common");
+        sendToSealed(client, "discarded");
+        changeRole(client, Kind.DEMOTED, 0);
+        long version = changeRole(client, Kind.FAILING_BACK, 1);
+        client.standby().seal(version, List.of(new SealTarget(new TopicPartition("sealed", 0), 1, GAP_END)));
+        changeRole(client, Kind.STANDBY, 1);
+        changeRole(client, Kind.PROMOTING, 1);
+        changeRole(client, Kind.PRIMARY, 2);
+        sendToSealed(client, "later");
+    }
 
-/** Returns the new version of the role. */
-private static long changeRole(MillraceClient client, Kind kind, long epoch) {
-ClusterRole current = client.standby().describe().role();
-ClusterRole next = current.next(kind, "fixture").withEpoch(epoch).withPeer(PEER);
-client.standby().changeRole(next);
-return next.version();
-}
+    /** Returns the new version of the role. */
+    private static long changeRole(MillraceClient client, Kind kind, long epoch) {
+        ClusterRole current = client.standby().describe().role();
+        ClusterRole next = current.next(kind, "fixture").withEpoch(epoch).withPeer(PEER);
+        client.standby().changeRole(next);
+        return next.version();
+    }
 
-private static void sendToSealed(MillraceClient client, String value) {
-try (Producer producer = client.newProducer()) { producer.send(record("sealed", "k", value)).join(); }
-}
+    private static void sendToSealed(MillraceClient client, String value) {
+        try (Producer producer = client.newProducer()) {
+            producer.send(record("sealed", "k", value)).join();
+        }
+    }
 
-/** The group finishes only the first job. A hundred quiet keys make each stock so small that a lane opens early. */
-private static void writeLanes(MillraceClient client) throws IOException {
-client.admin().createTopic("jobs", 1, 1, KEEP_FOREVER);
-client.queueAdmin().alterGroup("fair", Map.of("priority", "key == 'urgent' ? 9 : 0", "priority.strict", "true", "fairness.key", "key"));
-try (Producer producer = client.newProducer()) {
-IntStream.rangeClosed(0, LAST_JOB)
-.mapToObj(i -> i == 0 || i == LAST_JOB ? "urgent" : i <= 100 ? "quiet" + i : "noisy")
-.map(key -> producer.send(record("jobs", key, "job"))).toList().forEach(CompletableFuture::join);
-}
-try (QueueConsumer queue = client.queue("fair", "jobs")) {
-receive(queue).ack().join();
-Await.until("the group has scanned all jobs", () -> client.queueAdmin().describeGroup("fair").unscanned() == 0);
-}
-assertThat(hasLanes(client)).isTrue();
-}
+    /** The group finishes only the first job. A hundred quiet keys make each stock so small that a lane opens early. */
+    private static void writeLanes(MillraceClient client) throws IOException {
+        client.admin().createTopic("jobs", 1, 1, KEEP_FOREVER);
+        client.queueAdmin()
+                .alterGroup(
+                        "fair",
+                        Map.of(
+                                "priority",
+                                "key == 'urgent' ? 9 : 0",
+                                "priority.strict",
+                                "true",
+                                "fairness.key",
+                                "key"));
+        try (Producer producer = client.newProducer()) {
+            IntStream.rangeClosed(0, LAST_JOB)
+                    .mapToObj(i -> i == 0 || i == LAST_JOB ? "urgent" : i <= 100 ? "quiet" + i : "noisy")
+                    .map(key -> producer.send(record("jobs", key, "job")))
+                    .toList()
+                    .forEach(CompletableFuture::join);
+        }
+        try (QueueConsumer queue = client.queue("fair", "jobs")) {
+            receive(queue).ack().join();
+            Await.until(
+                    "the group has scanned all jobs",
+                    () -> client.queueAdmin().describeGroup("fair").unscanned() == 0);
+        }
+        assertThat(hasLanes(client)).isTrue();
+    }
 
-/** Both groups finish the first two of three records. */
+    /** Both groups finish the first two of three records. */
     private static void writeOrders(MillraceClient client) {
         try (Producer producer = client.newProducer()) {
             producer.send(record("orders", "eu", "a")

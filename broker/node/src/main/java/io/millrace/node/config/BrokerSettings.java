@@ -110,8 +110,6 @@ public record BrokerSettings(
                 TopicSetting.MAX_MESSAGE_BYTES, (long) messageBytesMax);
     }
 
-    
-
     /** Returns the addresses that the broker listens on. */
     public List<ListenAddress> listenAddresses() {
         String host = cluster.bind().host().equals(cluster.address().host()) ? "cluster.host" : "cluster.bind-host";
@@ -238,9 +236,7 @@ public record BrokerSettings(
      * @param cycleInterval the interval between the controller's balancing cycles
      * @param balancer empty if leaders are transferred only on request
      */
-    public record LeaderBalance(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) {
-        
-    }
+    public record LeaderBalance(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) {}
 
     /**
      * The settings of the HTTP listener.

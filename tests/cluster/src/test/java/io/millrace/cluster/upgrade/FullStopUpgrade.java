@@ -92,7 +92,7 @@ final class FullStopUpgrade {
         client.transactionalProducer("abandoned").inTransaction(next -> send(next, "ledger", "k", "new"));
         awaitValues("ledger", "committed", "open", "new");
         cluster.raiseLevel();
-cluster.useLevel2("ledger");
+        cluster.useLevel2("ledger");
         awaitValues("ledger", "committed", "open", "new");
         cluster.checkLogs();
         cluster.checkOldBuildIsRefused(/* alsoWithoutData= */ false);

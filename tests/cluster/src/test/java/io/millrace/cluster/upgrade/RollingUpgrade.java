@@ -1,17 +1,17 @@
 package io.millrace.cluster.upgrade;
 
-import io.millrace.protocol.Bytes;
-import io.millrace.client.queue.QueueConsumer;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.Producer;
 import static io.millrace.cluster.upgrade.UpgradedCluster.IDS;
 
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.queue.QueueConsumer;
 import io.millrace.cluster.chaos.audit.Audit;
 import io.millrace.cluster.workload.GroupMembers;
 import io.millrace.cluster.workload.Load;
 import io.millrace.cluster.workload.QueueLoad;
 import io.millrace.cluster.workload.Transfers;
+import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -28,11 +28,12 @@ final class RollingUpgrade {
     private static final Duration BURST_INTERVAL = Duration.ofSeconds(2);
 
     private static final String NEEDS_LEVEL_3 = "feature level 3, but the cluster has level 2";
-private static final String SET_PRIORITY = "queue configure ranked --config priority=key=='urgent'?9:0 --config priority.strict=true";
-private static final String SET_QUOTA = "quota set --client-id importer --request-percentage 50";
-private static final String RESUME = "standby resume --dry-run";
+    private static final String SET_PRIORITY =
+            "queue configure ranked --config priority=key=='urgent'?9:0 --config priority.strict=true";
+    private static final String SET_QUOTA = "quota set --client-id importer --request-percentage 50";
+    private static final String RESUME = "standby resume --dry-run";
 
-private final UpgradedCluster cluster;
+    private final UpgradedCluster cluster;
     private final List<String> addresses;
     private int restarts;
 
@@ -62,9 +63,9 @@ private final UpgradedCluster cluster;
             cluster.log("the workloads are running");
 
             // Each build must then continue the other's manifests in the object store.
-cluster.useLevel2(Load.topic());
-upgradeTwice(load);
-useLevel3();
+            cluster.useLevel2(Load.topic());
+            upgradeTwice(load);
+            useLevel3();
 
             transfers.stopFaultsAndInput();
             queues.stopInput();
@@ -138,31 +139,32 @@ useLevel3();
     }
 
     private void checkMixedCluster(int newBroker) throws Exception {
-String through = " -b " + addresses.get(newBroker - 1);
-cluster.expect(1, "supports levels 1 to 2", "cluster features upgrade --level 3" + through);
-cluster.expect(1, NEEDS_LEVEL_3, SET_QUOTA + through);
-cluster.expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end" + through);
-// Level 3 adds fields to a quota, which the old build would refuse in the metadata log.
-cluster.expect(0, "", "quota set user" + newBroker + " --produce 1MiB" + through);
-}
+        String through = " -b " + addresses.get(newBroker - 1);
+        cluster.expect(1, "supports levels 1 to 2", "cluster features upgrade --level 3" + through);
+        cluster.expect(1, NEEDS_LEVEL_3, SET_QUOTA + through);
+        cluster.expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end" + through);
+        // Level 3 adds fields to a quota, which the old build would refuse in the metadata log.
+        cluster.expect(0, "", "quota set user" + newBroker + " --produce 1MiB" + through);
+    }
 
-private void useLevel3() throws Exception {
-cluster.expect(1, NEEDS_LEVEL_3, SET_PRIORITY);
-cluster.expect(1, NEEDS_LEVEL_3, RESUME);
-cluster.raiseLevel();
-cluster.expect(0, "importer", SET_QUOTA);
-cluster.expect(0, "would accept writes", RESUME);
-cluster.expect(0, "urgent", SET_PRIORITY);
+    private void useLevel3() throws Exception {
+        cluster.expect(1, NEEDS_LEVEL_3, SET_PRIORITY);
+        cluster.expect(1, NEEDS_LEVEL_3, RESUME);
+        cluster.raiseLevel();
+        cluster.expect(0, "importer", SET_QUOTA);
+        cluster.expect(0, "would accept writes", RESUME);
+        cluster.expect(0, "urgent", SET_PRIORITY);
 
-cluster.client.admin().createTopic("ranked", 1, 3);
-try (Producer producer = cluster.client.newProducer()) {
-for (String key : List.of("normal", "urgent")) {
-producer.send(ProducerRecord.of("ranked", Bytes.utf8(key), Bytes.utf8("job"))).join();
-}
-}
-try (QueueConsumer queue = cluster.client.queue("ranked", "ranked")) {
-long first = queue.receive(1, Await.TIMEOUT).get(0).record().offset();
-cluster.checkEqual("the offset of the first delivery", first, 1L);
-}
-}
+        cluster.client.admin().createTopic("ranked", 1, 3);
+        try (Producer producer = cluster.client.newProducer()) {
+            for (String key : List.of("normal", "urgent")) {
+                producer.send(ProducerRecord.of("ranked", Bytes.utf8(key), Bytes.utf8("job")))
+                        .join();
+            }
+        }
+        try (QueueConsumer queue = cluster.client.queue("ranked", "ranked")) {
+            long first = queue.receive(1, Await.TIMEOUT).get(0).record().offset();
+            cluster.checkEqual("the offset of the first delivery", first, 1L);
+        }
+    }
 }

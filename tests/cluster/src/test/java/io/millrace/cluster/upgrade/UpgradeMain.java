@@ -21,7 +21,7 @@ final class UpgradeMain {
         });
         Path directory = Path.of(arguments[2]);
         int oldLevel = arguments[0].equals("full-stop") ? 1 : 2;
-UpgradedCluster cluster = new UpgradedCluster(directory, Path.of(arguments[1]), oldLevel);
+        UpgradedCluster cluster = new UpgradedCluster(directory, Path.of(arguments[1]), oldLevel);
         switch (arguments[0]) {
             case "full-stop" -> new FullStopUpgrade(cluster).run();
             case "rolling" -> new RollingUpgrade(cluster).run(directory);

@@ -27,21 +27,20 @@ final class UpgradedCluster {
     final Path oldBuild;
     final MillraceClient client;
     private final Path directory;
-private final int oldLevel;
+    private final int oldLevel;
     private final long startNanos = System.nanoTime();
     private int failures;
     private int refusals;
 
     /** Creates a stopped cluster. {@code oldLevel} is the highest feature level of the old build. */
-UpgradedCluster(Path directory, Path oldBuild, int oldLevel) throws IOException {
+    UpgradedCluster(Path directory, Path oldBuild, int oldLevel) throws IOException {
         Files.createDirectory(directory.resolve("store"));
-this.directory = directory;
+        this.directory = directory;
         this.oldBuild = oldBuild;
         this.oldLevel = oldLevel;
-String store = oldLevel == 1 ? "" : "millrace.remote-storage.url = \"" + storeUrl() + "\"\n";
-this.brokers = ProcessCluster.secure(directory, IDS.size(), id -> SETTINGS + store);
+        String store = oldLevel == 1 ? "" : "millrace.remote-storage.url = \"" + storeUrl() + "\"\n";
+        this.brokers = ProcessCluster.secure(directory, IDS.size(), id -> SETTINGS + store);
         this.client = brokers.client();
-        
     }
 
     /** Starts all brokers with the old build, and creates the {@link LoadUser}. */
@@ -61,12 +60,12 @@ this.brokers = ProcessCluster.secure(directory, IDS.size(), id -> SETTINGS + sto
 
     /** Starts this build with the same configuration file, and with an object store. */
     void startNew(int id) throws IOException {
-        brokers.start(
-                id,
-                "-Dmillrace.remote-storage.url=" + storeUrl());
-}
+        brokers.start(id, "-Dmillrace.remote-storage.url=" + storeUrl());
+    }
 
-private String storeUrl() { return directory.resolve("store").toUri().toString(); }
+    private String storeUrl() {
+        return directory.resolve("store").toUri().toString();
+    }
 
     void stop(int id) throws InterruptedException {
         checkEqual("the exit code of broker " + id, brokers.stop(id), 0);
@@ -111,9 +110,11 @@ private String storeUrl() { return directory.resolve("store").toUri().toString()
                 """);
     }
 
-    void raiseLevel() throws Exception { expect(0, "the feature level is now 3", "cluster features upgrade"); }
+    void raiseLevel() throws Exception {
+        expect(0, "the feature level is now 3", "cluster features upgrade");
+    }
 
-/** Uses a schema, and tiers a topic until its oldest records are only in the store. */
+    /** Uses a schema, and tiers a topic until its oldest records are only in the store. */
     void useLevel2(String topic) throws Exception {
         Map<String, String> tiered = Map.of(
                 "remote.storage.enable", "true",
@@ -144,7 +145,8 @@ private String storeUrl() { return directory.resolve("store").toUri().toString()
 
     /** Checks that a rollback fails at the highest level, and that the attempt does no harm. */
     void checkOldBuildIsRefused(boolean alsoWithoutData) throws Exception {
-        String error = "the cluster has feature level 3, but this broker supports " + (oldLevel == 1 ? "only level 1" : "levels 1 to " + oldLevel);
+        String error = "the cluster has feature level 3, but this broker supports "
+                + (oldLevel == 1 ? "only level 1" : "levels 1 to " + oldLevel);
         stop(3);
         startOld(3);
         awaitRefusal(3, error);
