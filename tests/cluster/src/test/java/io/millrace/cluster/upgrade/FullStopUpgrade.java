@@ -91,6 +91,7 @@ final class FullStopUpgrade {
         open.commitTransaction();
         client.transactionalProducer("abandoned").inTransaction(next -> send(next, "ledger", "k", "new"));
         awaitValues("ledger", "committed", "open", "new");
+        cluster.raiseLevel();
         cluster.useLevel2("ledger");
         awaitValues("ledger", "committed", "open", "new");
         cluster.checkLogs();
