@@ -1,5 +1,10 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.cli.support.CliException;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import org.apache.kafka.common.ClusterResourceListener;
+import org.apache.kafka.common.ClusterResource;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import java.lang.reflect.Field;
@@ -19,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * A deserializer that also returns the codec of the batch that Kafka's consumer is reading. The consumer has no API for
  * that, so this class reads private fields of the bundled version (decision 058). Not thread-safe.
  */
-final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded> {
+final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded>, ClusterResourceListener {
     /** The path from a consumer to its current batch. */
     private static final List<Field> PATH = List.of(
             field(KafkaConsumer.class, "delegate"),
@@ -35,15 +40,24 @@ final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded>
 
     private @Nullable KafkaConsumer<Decoded, Decoded> consumer;
 
-    private CodecDeserializer() {}
+    private final Set<String> clusterIds = new LinkedHashSet<>();
 
-    static KafkaConsumer<Decoded, Decoded> newConsumer(Properties properties) {
-        CodecDeserializer deserializer = new CodecDeserializer();
-        deserializer.consumer = new KafkaConsumer<>(properties, deserializer, deserializer);
-        return deserializer.consumer;
-    }
+KafkaConsumer<Decoded, Decoded> newConsumer(Properties properties) {
+consumer = new KafkaConsumer<>(properties, this, this);
+return consumer;
+}
 
-    @Override
+@Override
+public void onUpdate(ClusterResource cluster) {
+if (cluster.clusterId() != null) { clusterIds.add(cluster.clusterId()); }
+}
+
+/** Kafka's consumer would follow its topics into another cluster that has taken the addresses of the first. */
+void checkCluster() {
+if (clusterIds.size() > 1) { throw new CliException("the source's addresses have led to different clusters: " + clusterIds); }
+}
+
+@Override
     public Decoded deserialize(String topic, byte[] data) {
         try {
             Object current = Objects.requireNonNull(consumer);

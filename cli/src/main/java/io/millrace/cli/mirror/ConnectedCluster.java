@@ -1,5 +1,9 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.client.consumer.FetchedRecords;
+import java.util.Optional;
+import java.util.function.Predicate;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.cli.support.CliException;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
@@ -129,12 +133,28 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
 
     @Override
     public Set<String> compactedTopics() {
-        return client.admin().listTopics(false).stream()
-                .filter(topic ->
-                        topic.configs().getOrDefault("cleanup.policy", "").contains("compact"))
-                .map(TopicDescription::name)
-                .collect(Collectors.toSet());
-    }
+return topicsWith(settings -> settings.getOrDefault("cleanup.policy", "").contains("compact"));
+}
+
+@Override
+public Set<String> unflushedTopics() {
+return topicsWith(settings -> !settings.getOrDefault("flush.policy", "commit").equals("commit"));
+}
+
+private Set<String> topicsWith(Predicate<Map<String, String>> settings) {
+return client.admin().listTopics(false).stream().filter(topic -> settings.test(topic.configs())).map(TopicDescription::name).collect(Collectors.toSet());
+}
+
+@Override
+public Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until) {
+LogBounds log = bounds(partition);
+for (long offset = Math.max(from, log.start()); offset < Math.min(until, log.lastStable()); ) {
+FetchedRecords fetched = client.reader(partition.topic(), partition.partition()).fetch(offset).join();
+if (!fetched.records().isEmpty()) { return Optional.of(fetched.records().get(0)).filter(record -> record.offset() < until); }
+offset = fetched.nextOffset();
+}
+return Optional.empty();
+}
 
     @Override
     public Map<String, String> readLedger() {

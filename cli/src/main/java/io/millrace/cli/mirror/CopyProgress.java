@@ -32,7 +32,12 @@ final class CopyProgress {
             Map<TopicPartition, Long> copiedBefore,
             Map<String, SourceCluster.Topic> topics,
             Map<TopicPartition, Long> ends) {
-        String idOf(String topic) {
+        /** Returns the topics of which some ends are unknown. */
+List<String> offlineTopics() {
+return topics.values().stream().filter(it -> !it.offline().isEmpty()).map(SourceCluster.Topic::name).toList();
+}
+
+String idOf(String topic) {
             SourceCluster.Topic found = topics.get(topic);
             return found == null ? "" : found.id();
         }
@@ -58,9 +63,11 @@ final class CopyProgress {
         if (pending.size() == SAMPLES_MAX) {
             pending.removeLast();
         }
-        pending.add(sample);
+        if (sample.offlineTopics().isEmpty()) {
+pending.add(sample);
+transactional.retainAll(sample.ends().keySet());
+}
         latest = sample;
-        transactional.retainAll(sample.ends().keySet());
         onCopied(ends, Set.of());
     }
 

@@ -1,5 +1,7 @@
 package io.millrace.cli.mirror;
 
+import java.util.Set;
+import io.millrace.cli.mirror.state.StateCopier;
 import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.List;
@@ -71,4 +73,15 @@ static String topicId(TopicIdentity topic) { return Long.toString(topic.id()); }
         });
         return found;
     }
+
+    /**
+ * Returns the entries that an old primary takes over. They mark the users and groups that both clusters share, so
+ * that it does not keep a deleted super user as one of its own.
+ */
+static Map<String, String> inherited(Map<String, String> ledger) {
+Map<String, String> entries = new TreeMap<>(ledger);
+entries.values().retainAll(Set.of(StateCopier.COPIED));
+entries.put(SYNCED, ledger.getOrDefault(SYNCED, ""));
+return entries;
+}
 }

@@ -207,14 +207,17 @@ final class Mirror implements AutoCloseable {
         Map<TopicPartition, BackupAdmin.LogBounds> copied = new ConcurrentHashMap<>();
         inParallel(
                 partitions, partition -> copied.put(partition, target.backups().bounds(convert(partition))));
-        Map<TopicPartition, Long> ends = source.highWatermarks(partitions);
-        Map<TopicPartition, Long> starts = source.startOffsets(partitions);
+        Set<TopicPartition> online = new HashSet<>(partitions);
+online.removeIf(it -> standby != null && topicOf(it).offline().contains(it.partition()));
+Map<TopicPartition, Long> ends = source.highWatermarks(online); Map<TopicPartition, Long> starts = source.startOffsets(online);
         Map<TopicPartition, Long> lastOffsets = new HashMap<>();
         copied.forEach((partition, bounds) -> {
             long start = starts.getOrDefault(partition, 0L);
             long position = bounds.highWatermark();
             boolean hasRecords = bounds.start() < position;
-            if (position > ends.getOrDefault(partition, 0L)) {
+            if (!online.contains(partition)) {
+stopped.put(partition, partition + " has no leader in the primary");
+} else if (position > ends.getOrDefault(partition, 0L)) {
                 onDifference(partition, position - 1);
             } else if (position < start) {
                 skip(partition, position, start, hasRecords);
@@ -275,8 +278,7 @@ final class Mirror implements AutoCloseable {
         inParallel(positions.keySet(), partition -> {
             long start = Math.min(starts.getOrDefault(partition, 0L), positionOf(partition));
             if (start > appliedStarts.getOrDefault(partition, 0L)
-                    && !isCompacted(partition)
-                    && !stopped.containsKey(partition)) {
+                    && !onlyCompacts(partition) && !stopped.containsKey(partition)) {
                 target.admin().deleteRecords(partition.topic(), partition.partition(), start);
                 appliedStarts.put(partition, start);
             }
@@ -532,7 +534,6 @@ final class Mirror implements AutoCloseable {
         // A key whose tombstone was never copied can be anywhere in a copy that only compacts.
         long targetStart = targetStart(partition);
         long start = Math.max(sourceStart, targetStart);
-        boolean onlyCompacts = "compact".equals(topicOf(partition).settings().get("cleanup.policy"));
         if (start > sourceStart) {
             warn("the target has already deleted offsets " + sourceStart + " to " + (start - 1) + " of " + partition
                     + ", which the source still has");
@@ -542,7 +543,7 @@ final class Mirror implements AutoCloseable {
                 partition,
                 targetRange(
                         partition,
-                        onlyCompacts ? targetStart : start,
+                        onlyCompacts(partition) ? targetStart : start,
                         importer(partition).endOffset()));
         console.report(partition + ": " + original
                 + (original.equals(copy) ? "" : " in the source, but " + copy + " in the target") + "\n");
@@ -570,7 +571,11 @@ final class Mirror implements AutoCloseable {
         return Objects.requireNonNull(topics.get(partition.topic()));
     }
 
-    private boolean isCompacted(TopicPartition partition) {
+    private boolean onlyCompacts(TopicPartition partition) {
+return "compact".equals(topicOf(partition).settings().get("cleanup.policy"));
+}
+
+private boolean isCompacted(TopicPartition partition) {
         return topicOf(partition).isCompacted();
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.cli.mirror.state.StateCopier;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
@@ -23,7 +24,7 @@ import java.util.stream.Collectors;
  * copied ACL rule to its source. A standby adds the keys of {@link Lineage}. Thread-safe.
  */
 final class MirrorLedger implements StateCopier.Ledger {
-    static final String TOPIC = "millrace-mirror";
+    static final String TOPIC = ClusterRole.LEDGER_TOPIC;
 
     private static final Map<String, String> SETTINGS =
             Map.of("cleanup.policy", "compact", "flush.policy", "commit", "deduplication.window.ms", "off");

@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.common.Uuid;
 import io.millrace.cli.mirror.CodecDeserializer.Decoded;
 import io.millrace.cli.support.CliException;
@@ -65,8 +66,12 @@ final class SourceCluster implements AutoCloseable {
     /** These are copied even if they have Kafka's default, because Millrace's default may delete other records. */
     static final Set<String> RETENTION_SETTINGS = Set.of("cleanup.policy", "retention.ms", "retention.bytes");
 
-    /** A topic. Its id changes when it is created again, except in Kafka before 2.8. */
-    record Topic(String name, String id, int partitions, Map<String, String> settings) {
+    /**
+ * A topic. Its id changes when it is created again, except in Kafka before 2.8.
+ *
+ * @param offline the partitions without a leader
+ */
+    record Topic(String name, String id, int partitions, Map<String, String> settings, Set<Integer> offline) {
         boolean isCompacted() {
             return settings.getOrDefault("cleanup.policy", "").contains("compact");
         }
@@ -79,7 +84,8 @@ final class SourceCluster implements AutoCloseable {
     /** The records between the previous position of a partition and its new one. */
     record Chunk(List<StoredRecord> records, List<Compression> codecs, long nextOffset) {}
 
-    private final Admin admin;
+    private final CodecDeserializer deserializer = new CodecDeserializer();
+private final Admin admin;
     private final KafkaConsumer<Decoded, Decoded> consumer;
     private final Duration timeout;
 private final boolean shortTopicIds;
@@ -124,7 +130,7 @@ this.shortTopicIds = options.shortTopicIds;
                 false,
                 "allow.auto.create.topics",
                 false));
-        this.consumer = CodecDeserializer.newConsumer(properties);
+        this.consumer = deserializer.newConsumer(properties);
         this.admin = Admin.create(properties);
     }
 
@@ -158,7 +164,7 @@ this.shortTopicIds = options.shortTopicIds;
                         topic.name(),
                         format(topic.topicId()),
                         topic.partitions().size(),
-                        settingsOf(Objects.requireNonNull(configs.get(resource(topic.name()))))))
+                        settingsOf(Objects.requireNonNull(configs.get(resource(topic.name())))), topic.partitions().stream().filter(it -> it.leader() == null || it.leader().isEmpty()).map(it -> it.partition()).collect(Collectors.toSet())))
                 .toList();
     }
 
@@ -260,7 +266,7 @@ private static ConfigResource resource(String topic) {
         Map<TopicPartition, Chunk> chunks = new HashMap<>();
         boolean hasMore = true;
         for (long heapBytes = 0; hasMore && heapBytes < POLL_HEAP_BYTES; ) {
-            var polled = consumer.poll(chunks.isEmpty() ? POLL_TIMEOUT : Duration.ZERO);
+            var polled = pollOnce(chunks.isEmpty() ? POLL_TIMEOUT : Duration.ZERO);
             hasMore = polled.count() >= POLL_RECORDS;
             for (var next : polled.nextOffsets().entrySet()) {
                 Chunk earlier = chunks.get(next.getKey());
@@ -285,7 +291,12 @@ private static ConfigResource resource(String topic) {
         return chunks;
     }
 
-    /** Returns the partitions in which records of a transaction were read since the last call. */
+    /** Also replaces an offset error, which would make the caller compare the copies with another cluster. */
+private ConsumerRecords<Decoded, Decoded> pollOnce(Duration wait) {
+try { return consumer.poll(wait); } finally { deserializer.checkCluster(); }
+}
+
+/** Returns the partitions in which records of a transaction were read since the last call. */
     Set<TopicPartition> takeTransactional() {
         Set<TopicPartition> taken = new HashSet<>(transactional);
         transactional.clear();
@@ -298,7 +309,9 @@ private static ConfigResource resource(String topic) {
         seek(offsets);
         for (long progressNanos = System.nanoTime(); found.size() < offsets.size(); ) {
             Map<TopicPartition, Chunk> chunks = poll();
-            pause(chunks.keySet());
+            // An empty response, as during a remote read, is not a gap.
+chunks.entrySet().removeIf(it -> it.getValue().nextOffset() <= offsets.getOrDefault(it.getKey(), 0L));
+pause(chunks.keySet());
             chunks.forEach((partition, chunk) -> found.putIfAbsent(
                     partition,
                     chunk.records().stream()

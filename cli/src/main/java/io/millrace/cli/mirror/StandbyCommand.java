@@ -71,7 +71,12 @@ abstract class StandbyCommand extends ClientCommand {
             throw usageError("name the other cluster with --from");
         }
         disconnect();
-        peerClient = PeerClients.connect(from, config, timeout).orElse(null);
+        try {
+peerClient = PeerClients.connect(from, config, timeout).orElse(null);
+} catch (MillraceException e) {
+// The usual advice for this error concerns --bootstrap-server.
+throw new CliException(e.getMessage() + adviceIfUnreachable());
+}
         return Optional.ofNullable(peerClient).map(client -> {
             checkClusterId(client.standby().status().clusterId());
             return new ConnectedCluster(
@@ -84,7 +89,9 @@ abstract class StandbyCommand extends ClientCommand {
         });
     }
 
-    final ConnectedCluster connectToMillrace() {
+    String adviceIfUnreachable() { return ""; }
+
+final ConnectedCluster connectToMillrace() {
         return connect(timeout()).orElseThrow(() -> new CliException(from + " is not a Millrace 2.1 or later"));
     }
 

@@ -1,5 +1,9 @@
 package io.millrace.cli.mirror;
 
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.cli.standby.FailbackExport;
 import io.millrace.cli.standby.ReplayCommand;
 import io.millrace.cli.standby.StatusCommand;
@@ -112,7 +116,10 @@ public final class StandbyCommands extends CommandGroup {
                     console.report("to make the old primary its standby, run 'millrace standby failback' there\n"));
         }
 
-        private void switchFrom(
+        @Override
+String adviceIfUnreachable() { return ". If the primary is lost, use 'millrace standby failover'"; }
+
+private void switchFrom(
                 ConnectedCluster primary, Switchover switchover, ClusterRole held, StandbySession session) {
             console.report("making the primary read-only\n");
             try {
@@ -155,7 +162,10 @@ public final class StandbyCommands extends CommandGroup {
                                 + " that only the old primary has in any partition. Default: 1000000000.")
         private long offsetGap = 1_000_000_000;
 
-        Failover(Console console) {
+        @Option(names = "--drop-topic", paramLabel = "TOPIC", description = "Delete this copy, because one of its partitions has no leader. Can be repeated.")
+private Set<String> dropped = new HashSet<>();
+
+Failover(Console console) {
             super(console);
         }
 
@@ -179,11 +189,11 @@ public final class StandbyCommands extends CommandGroup {
                 Switchover.requireKind(role, Kind.STANDBY, Kind.PROMOTING, Kind.FAILING_BACK);
                 checkClusterId(role.peer().clusterId());
                 long gap = gapOf(own);
-                var ends = dryRun ? switchover.currentEnds(own) : switchover.becomePrimary(role, gap);
+                var ends = dryRun ? switchover.currentEnds(own) : failOver(own, switchover, gap);
                 console.report(FailoverReport.format(ends, own.copier()) + "Each partition "
                         + (dryRun ? "would skip " : "has skipped ") + gap + " offsets.\n"
                         + (dryRun
-                                ? "would make this cluster the primary in place of " + role.peer() + "\n"
+                                ? "would make this cluster the primary in place of " + role.peer() + ", and make that read-only. If it still runs, use 'millrace standby promote'\n"
                                 : IS_PRIMARY));
             }
             if (!dryRun) {
@@ -199,7 +209,18 @@ public final class StandbyCommands extends CommandGroup {
             }
         }
 
-        /** In an unfinished failback, the logs may still end before the gap of the previous failover. */
+        private Map<TopicPartition, Long> failOver(Status own, Switchover switchover, long gap) {
+var topics = Switchover.topicsOf(own).stream().filter(it -> dropped.contains(it.name())).toList();
+ClusterRole role = switchover.stopCopying(own.role(), gap, topics);
+try {
+return switchover.becomePrimary(role, gap);
+} catch (MillraceException e) {
+console.warn(List.of("the failover is unfinished; repeat it, with --drop-topic for a topic that stays without a leader"));
+throw e;
+}
+}
+
+/** In an unfinished failback, the logs may still end before the gap of the previous failover. */
         private long gapOf(Status own) {
             ClusterRole role = own.role();
             long lag = own.copier().stream()

@@ -91,8 +91,9 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
         apply(observe(), true);
         recopy.clear();
         repeat("primary", () -> {
-            observed.set(observe());
-            return List.of();
+            Observation next = observe();
+observed.set(next);
+return next.sample().offlineTopics().stream().map(topic -> "topic '" + topic + "' has a partition without a leader in the primary").toList();
         });
         repeat("state", this::copyState);
         while (!lease.isLost()) {
@@ -138,7 +139,7 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
         long millis = nowMillis();
         Map<String, SourceCluster.Topic> topics = mirror.listTopics();
         Set<TopicPartition> partitions = topics.values().stream()
-                .flatMap(SourceCluster.Topic::allPartitions)
+                .flatMap(topic -> topic.allPartitions().filter(it -> !topic.offline().contains(it.partition())))
                 .collect(Collectors.toSet());
         var starts = CompletableFuture.supplyAsync(() -> source.startOffsets(partitions), background);
         var observation =
@@ -295,8 +296,10 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
     }
 
     private void copyStableRecords() {
-        apply(observe(), true);
+Observation observation = observe();
+apply(observation, true);
         mirror.copyUntil(source.lastStableOffsets(mirror.positions().keySet()), timeout);
+mirror.copyStartOffsets(observation.starts());
     }
 
     /** Copies everything from a sealed primary. Throws if a record is missing, and returns all other problems. */

@@ -52,7 +52,8 @@ final class StartCommand extends StandbyCommand {
 
     @Override
     void run(ConnectedCluster here, Status own, Switchover switchover) {
-        for (String topic : recopy) {
+        Switchover.refuseIf(own.role().version() == 0 && Switchover.topicsOf(own).isEmpty() && !here.client().schemas().list("", true).isEmpty(), "this cluster has schemas, which the copy would replace; check the direction");
+for (String topic : recopy) {
             Switchover.refuseIf(
                     own.topics().stream().noneMatch(it -> it.name().equals(topic)),
                     "there is no copy of topic '" + topic + "'");
@@ -82,7 +83,7 @@ final class StartCommand extends StandbyCommand {
         } catch (ParameterException e) {
             throw e;
         } catch (RuntimeException e) {
-            String problem = String.valueOf(MirrorCommand.unwrap(e).getMessage());
+            String problem = String.valueOf(MirrorCommand.unwrap(e).getMessage()).replaceFirst(" \\(gave up after .*", "");
             if (!problem.equals(reported)) {
                 console.warn(List.of(problem + "; retrying"));
             }
@@ -103,9 +104,9 @@ final class StartCommand extends StandbyCommand {
             console.report(
                     "this cluster has the role " + role.kind() + ", and this process is not its copier; waiting\n");
         }
-        boolean isVacant =
-                Math.min(own.reportAge().toMillis(), StandbySession.nowMillis() - seenMillis) >= TAKEOVER_MILLIS;
-        if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && (isVacant || lease == null))) {
+        // The process that has just changed the role may not have reported yet.
+boolean isVacant = own.reportAge().toMillis() >= TAKEOVER_MILLIS && StandbySession.nowMillis() - seenMillis >= TAKEOVER_MILLIS / 4;
+if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && isVacant)) {
             copy(here, own, switchover);
         } else if (role.acceptsWrites() && !hasDemoted) {
             demoteOldPrimary(switchover, Duration.ofSeconds(5));
@@ -117,6 +118,8 @@ final class StartCommand extends StandbyCommand {
     private void copy(ConnectedCluster here, Status own, Switchover switchover) {
         Optional<ConnectedCluster> primary = connect(timeout());
         ClusterRole next = checkCopier(switchover, own, primary, options);
+// The service may run beside both clusters. While both are empty, nothing shows the direction.
+Switchover.refuseIf(waits && own.role().version() == 0 && primary.filter(it -> it.describe().topics().isEmpty()).isPresent(), "waiting for the first topic of " + next.peer());
         CopyProgress progress = lease != null && lease.role.equals(own.role())
                 ? lease.progress
                 : new CopyProgress(StandbySession.nowMillis());

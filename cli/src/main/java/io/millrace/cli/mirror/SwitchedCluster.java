@@ -1,5 +1,7 @@
 package io.millrace.cli.mirror;
 
+import java.util.Optional;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.client.admin.BackupAdmin.LogBounds;
 import io.millrace.client.admin.StandbyAdmin.SealTarget;
 import io.millrace.client.admin.StandbyAdmin.Status;
@@ -28,6 +30,12 @@ interface SwitchedCluster {
     LogBounds bounds(TopicPartition partition);
 
     Set<String> compactedTopics();
+
+/** Returns the topics that acknowledge records before they are fsynced. */
+Set<String> unflushedTopics();
+
+/** Returns the first committed record of an offset range. */
+Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until);
 
     Map<String, String> readLedger();
 

@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.cli.mirror.Lineage.Divergence;
 import io.millrace.cli.standby.FailbackExport;
 import io.millrace.cli.support.CliException;
@@ -129,11 +130,8 @@ record Switchover(SwitchedCluster here, String process) {
      * @return the offset at which each copy has ended
      */
     Map<TopicPartition, Long> becomePrimary(ClusterRole current, long offsetGap) {
-        ClusterRole role = current.kind() == Kind.PROMOTING
-                ? current
-                : current.next(Kind.PROMOTING, process).withOffsetGap(offsetGap);
-        here.changeRole(role);
-        List<TopicIdentity> topics = topicsOf(here.describe());
+        ClusterRole role = stopCopying(current, offsetGap, List.of());
+List<TopicIdentity> topics = topicsOf(here.describe());
         Map<TopicPartition, Long> ends = endsOf(here.seal(role.version(), plainSeals(topics)));
         // Read after the seal. If another attempt has added a gap to these ends, it has recorded the true ones before.
         Map<String, String> ledger = here.readLedger();
@@ -159,7 +157,21 @@ record Switchover(SwitchedCluster here, String process) {
         return ends;
     }
 
-    /** Returns the recorded ends of these topics. */
+    /** The first step of {@link #becomePrimary}. It deletes topics that cannot be sealed, so a failback exports them. */
+ClusterRole stopCopying(ClusterRole current, long offsetGap, List<TopicIdentity> dropped) {
+ClusterRole role = current;
+if (role.kind() != Kind.PROMOTING) {
+role = current.next(Kind.PROMOTING, process).withOffsetGap(offsetGap);
+here.changeRole(role);
+}
+for (TopicIdentity topic : dropped) {
+here.writeLedger(role.version(), Map.of(Lineage.END + topic.uuid(), ""));
+here.deleteTopic(role.version(), topic.name());
+}
+return role;
+}
+
+/** Returns the recorded ends of these topics. */
     static Map<TopicPartition, Long> recordedEnds(List<TopicIdentity> topics, Map<UUID, Divergence> recorded) {
         Map<TopicPartition, Long> ends = new LinkedHashMap<>();
         for (TopicIdentity topic : topics) {
@@ -179,8 +191,9 @@ record Switchover(SwitchedCluster here, String process) {
                 !old.clusterId().equals(own.role().peer().clusterId()),
                 "this cluster has replaced " + own.role().peer() + ", not cluster " + old.clusterId());
         if (old.role().acceptsWrites() && old.role().epoch() < own.role().epoch()) {
-            replaced.changeRole(
-                    old.role().next(Kind.DEMOTED, process).withPeer(new Peer(own.clusterId(), here.address())));
+            ClusterRole demoted = old.role().next(Kind.DEMOTED, process).withPeer(new Peer(own.clusterId(), here.address()));
+replaced.changeRole(demoted);
+replaced.seal(demoted.version(), plainSeals(topicsOf(old)));
         }
     }
 
@@ -198,7 +211,7 @@ record Switchover(SwitchedCluster here, String process) {
         if (role.kind() == Kind.STANDBY) {
             return;
         } else if (dryRun) {
-            export.accept(planFailback(topicsOf(own), currentEnds(own), other, primary.readLedger()));
+            export.accept(planFailback(topicsOf(own), currentEnds(own), other, primary));
             return;
         } else if (role.acceptsWrites()) {
             role = role.next(Kind.DEMOTED, process).withPeer(peer);
@@ -206,7 +219,7 @@ record Switchover(SwitchedCluster here, String process) {
         }
         List<TopicIdentity> topics = topicsOf(here.describe());
         Map<TopicPartition, Long> ends = endsOf(here.sealAndEndTransactions(role.version(), plainSeals(topics)));
-        FailbackPlan plan = planFailback(topics, ends, other, primary.readLedger());
+        FailbackPlan plan = planFailback(topics, ends, other, primary);
         if (role.kind() == Kind.DEMOTED) {
             export.accept(plan);
             role = role.next(Kind.FAILING_BACK, process)
@@ -236,14 +249,17 @@ record Switchover(SwitchedCluster here, String process) {
     }
 
     private FailbackPlan planFailback(
-            List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, Map<String, String> ledger) {
+            List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, SwitchedCluster other) {
+Map<String, String> ledger = other.readLedger();
+Set<String> remaining = primary.topics().stream().map(Lineage::topicId).collect(Collectors.toSet());
+Set<String> unflushed = here.unflushedTopics();
         Map<String, Divergence> bySource = new HashMap<>();
         Lineage.divergences(primary.role().epoch() - 1, ledger).values().forEach(it -> bySource.put(it.sourceId(), it));
         Set<String> compacted = here.compactedTopics();
         long gap = primary.role().offsetGap();
         String origin = Lineage.originOf(primary.role().withPeer(new Peer(primary.clusterId(), "")));
         var plan = new FailbackPlan(new ArrayList<>(), new ArrayList<>(), new TreeMap<>(), new ArrayList<>());
-        plan.origins().put(Lineage.SYNCED, ledger.getOrDefault(Lineage.SYNCED, ""));
+        plan.origins().putAll(Lineage.inherited(ledger));
         for (TopicIdentity topic : topics) {
             Divergence divergence = bySource.get(Lineage.topicId(topic));
             List<Long> common = divergence == null ? List.of() : divergence.ends();
@@ -253,10 +269,12 @@ record Switchover(SwitchedCluster here, String process) {
             for (TopicPartition partition : partitionsOf(topic).toList()) {
                 long from = partition.partition() < common.size() ? common.get(partition.partition()) : 0;
                 long end = ends.getOrDefault(partition, 0L);
-                if (end > from) {
-                    plan.tails().add(new FailbackExport.Range(partition, from, end));
-                }
-                if (end >= from && end - from <= tailMax) {
+long unique = Math.min(from, end);
+if (divergence != null && (end < from || unflushed.contains(topic.name()))) {
+unique = remaining.contains(divergence.copyId()) ? commonEnd(partition, unique, other) : 0;
+}
+if (end > unique) { plan.tails().add(new FailbackExport.Range(partition, unique, end)); }
+if (unique == from && end - from <= tailMax) {
                     seals.add(new SealTarget(partition, end > from ? from : from + gap, from + gap));
                 }
             }
@@ -271,7 +289,24 @@ record Switchover(SwitchedCluster here, String process) {
         return plan;
     }
 
-    /** Returns where the logs end now, for a dry run. */
+    /**
+ * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, this one may have
+ * lost copied records, and given their offsets to others. It steps back until it finds a record that both have.
+ */
+private long commonEnd(TopicPartition partition, long end, SwitchedCluster other) {
+boolean differs = false;
+for (long until = end, step = 1; until > 0; until -= step, step *= 2) {
+Optional<StoredRecord> own = here.firstRecord(partition, until - step, until);
+if (!own.equals(other.firstRecord(partition, until - step, until))) {
+differs = true;
+} else if (own.isPresent()) {
+return differs ? own.get().offset() + 1 : end;
+}
+}
+return differs ? 0 : end;
+}
+
+/** Returns where the logs end now, for a dry run. */
     Map<TopicPartition, Long> currentEnds(Status own) {
         return topicsOf(own).stream()
                 .flatMap(Switchover::partitionsOf)

@@ -22,7 +22,7 @@ class CopyProgressTest {
     private static Map<TopicPartition, Long> ends(long first, long second) { return Map.of(FIRST, first, SECOND, second); }
 
     private CopyProgress.Sample sample(long millis, String topicId, Map<TopicPartition, Long> ends) {
-        return new CopyProgress.Sample(millis, progress.copiedEnds(progress.latest()), Map.of("orders", new SourceCluster.Topic("orders", topicId, 2, Map.of())), ends);
+        return new CopyProgress.Sample(millis, progress.copiedEnds(progress.latest()), Map.of("orders", new SourceCluster.Topic("orders", topicId, 2, Map.of(), Set.of())), ends);
     }
 
     @Test
@@ -57,4 +57,14 @@ class CopyProgressTest {
         assertThat(FailoverReport.format(Map.of(Mirror.convert(FIRST), 6L, Mirror.convert(SECOND), 3L), Optional.of(progress.report(1, 9_000))))
                 .contains("ends at offset 6; transactions at offsets 3 to 5 may be incomplete\n", "ends at offset 3; offsets 3 to 5 are missing\n", "last 7 s");
     }
+
+    @Test
+void stateWaitsWhileTheEndOfAPartitionIsUnknown() {
+var topic = new SourceCluster.Topic("orders", "id", 2, Map.of(), Set.of(1));
+progress.add(new CopyProgress.Sample(1_000, Map.of(), Map.of("orders", topic), Map.of(FIRST, 1L)), ends(1, 1));
+assertThat(progress.hasRecordsOf(500)).isFalse();
+
+progress.add(sample(2_000, "id", ends(1, 1)), ends(1, 1));
+assertThat(progress.hasRecordsOf(500)).isTrue();
+}
 }

@@ -339,8 +339,7 @@ public final class AdminApi {
     }
 
     private ControllerClient controllerFor(RequestContext context, String topic, Operation... operations) {
-        access.requireWritable(context);
-        return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
+        access.requireWritable(context, topic); return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
     }
 
     private CompletionStage<AlterTopicResponse> alter(

@@ -92,7 +92,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
             // An import bypasses the topic's settings. A future timestamp, for example, stops its retention.
             access.require(caller, Operation.ALTER_CONFIGS, topic);
         }
-        access.requireWritable(caller);
+        access.requireWritable(caller, records.getTopic());
     }
 
     private CompletionStage<ProduceResponse> throttle() {

@@ -49,7 +49,10 @@ public final class StateCopier {
         }
     }
 
-    private static final String GROUP_KEY = "group ";
+    /** The value of every entry that this class adds to the ledger. */
+public static final String COPIED = "copied";
+
+private static final String GROUP_KEY = "group ";
 
     private final StandbyAdmin primary;
     private final MillraceClient standby;
@@ -171,7 +174,7 @@ public final class StateCopier {
         List<String> changed =
                 keys.filter(key -> ledger.get(key).isEmpty() == copied).toList();
         if (!changed.isEmpty()) {
-            ledger.put(changed, copied ? "copied" : "");
+            ledger.put(changed, copied ? COPIED : "");
         }
     }
 }

@@ -197,9 +197,9 @@ public enum ErrorCode {
     /** The number of pending messages has reached the broker setting {@code millrace.scheduler.max-pending}. */
     TOO_MANY_SCHEDULED_MESSAGES(Effect.NOT_APPLIED),
     /** The route does not exist. Metadata: {@code route}. */
-    UNKNOWN_ROUTE(Effect.NOT_APPLIED),
+    UNKNOWN_ROUTE(Effect.REFUSED),
     /** A route with this name has other topics or another filter. Metadata: {@code route}. */
-    ROUTE_ALREADY_EXISTS(Effect.NOT_APPLIED),
+    ROUTE_ALREADY_EXISTS(Effect.REFUSED),
     /**
      * The records are only in the object store, which has failed or is too slow. Metadata: {@code topic},
      * {@code partition}, {@code problem}.

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import java.util.OptionalLong;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -108,4 +109,19 @@ class SealTest {
             assertThat(seal(leader, 0, 0)).isEqualTo(before);
         }
     }
+
+    @Test
+void aSearchByTimeSkipsDiscardedRecords(@TempDir Path directory) {
+try (ReplicaGroup group = group(directory, 4, 1)) {
+ActorRef<PartitionCommand> leader = group.awaitLeader(0).leaderRef().orElseThrow();
+group.produce(leader, "tail");
+seal(leader, 0, 100);
+group.clusterRoles.put(1, PRIMARY_AGAIN);
+group.produce(leader, "new");
+
+leader.tell(new PartitionCommand.GetOffsets(1, OptionalLong.of(0), ReadMode.LEADER, replies.getRef()));
+var found = (PartitionReply.Offsets) replies.receiveMessage(RaftFixtures.TIMEOUT);
+assertThat(found.atTimestamp().orElseThrow().offset()).isEqualTo(100);
+}
+}
 }

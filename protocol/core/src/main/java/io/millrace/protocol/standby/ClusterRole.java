@@ -26,7 +26,10 @@ public record ClusterRole(Kind kind, long epoch, long version, Peer peer, long o
     /** The gRPC metadata key with which a copier names the version that it holds. */
     public static final String VERSION_HEADER = "millrace-role-version";
 
-    /** The largest gap. It takes 513 empty batches. */
+    /** The topic in which the copier records what the two clusters have in common. */
+public static final String LEDGER_TOPIC = "millrace-mirror";
+
+/** The largest gap. It takes 513 empty batches. */
     public static final long OFFSET_GAP_MAX = 1L << 40;
 
     /** The role of a cluster that has never been a standby, or been replaced by one. */

@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
 import io.millrace.cli.support.CliException;
 import io.millrace.protocol.standby.ClusterRole;
@@ -45,7 +46,9 @@ final class ModelCluster implements SwitchedCluster {
         }
     }
 
-    final Map<String, ModelTopic> topics = new TreeMap<>();
+    static final String UNFLUSHED = "unflushed";
+
+final Map<String, ModelTopic> topics = new TreeMap<>();
     final Map<String, String> ledger = new TreeMap<>();
     private final List<ClusterRole> roles = new ArrayList<>(List.of(ClusterRole.INITIAL));
     private final String id;
@@ -138,4 +141,12 @@ final class ModelCluster implements SwitchedCluster {
     }
 
     
+
+    @Override
+public Set<String> unflushedTopics() { return Set.of(UNFLUSHED); }
+
+@Override
+public Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until) {
+return topic(partition.topic()).readable().subMap(from, until).entrySet().stream().findFirst().map(it -> new StoredRecord(it.getKey(), it.getValue(), null, null, List.of()));
+}
 }

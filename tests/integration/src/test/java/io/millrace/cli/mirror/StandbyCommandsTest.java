@@ -53,7 +53,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(300)
 class StandbyCommandsTest {
     @RegisterExtension
-    static final MillraceExtension EAST = new MillraceExtension();
+    static final MillraceExtension EAST = new MillraceExtension(3, Map.of());
 
     @RegisterExtension
     static final MillraceExtension WEST = new MillraceExtension();
@@ -122,14 +122,15 @@ class StandbyCommandsTest {
 
     @Test
     void aStandbyFollowsFailsOverAndSwitchesBack(@TempDir Path directory) throws InterruptedException {
-        east.admin().createTopic("orders", 1, 1, Map.of("deduplication.window.records", "100", "segment.ms", "7654321"));
+        east.admin().createTopic("orders", 1, 1, Map.of("deduplication.window.records", "100", "segment.ms", "7654321", "flush.policy", "os"));
         east.admin().createTopic("table", 1, 1, Map.of("cleanup.policy", "compact", "delete.retention.ms", "60000"));
         east.admin().createTopic("recreated", 1, 1);
-        List.of("orders", "table", "recreated").forEach(topic -> send(east, topic, "first"));
+List.of("orders", "table", "recreated").forEach(topic -> send(east, topic, "first"));
 
         refusesMistakes();
         followsChanges();
-        reportsATombstoneThatItMayHaveMissed();
+copiesPastAnOfflinePartition();
+reportsATombstoneThatItMayHaveMissed();
         failsOverWhileTheOldPrimaryRuns(directory.resolve("lost.jsonl"));
 
         assertThat(run(EAST, "promote")).startsWith("0 ");
@@ -164,7 +165,22 @@ class StandbyCommandsTest {
         stopCopiers();
     }
 
-    private void reportsATombstoneThatItMayHaveMissed() throws InterruptedException {
+    private void copiesPastAnOfflinePartition() throws InterruptedException {
+east.admin().createTopic("spread", 3, 1);
+east.admin().createTopic("replicated", 1, 3);
+send(east, "replicated", "during");
+EAST.cluster().stopBroker(3);
+Thread copier = new Thread(() -> run(WEST, "start"));
+copiers.add(copier);
+copier.start();
+
+Await.until("the available partition is copied", () -> west.admin().listTopics(false).stream().anyMatch(it -> it.name().equals("replicated")) && west.importer("replicated", 0).endOffset() == 1);
+EAST.cluster().startBroker(3);
+Await.until("the copier has caught up", () -> west.standby().status().copier().filter(it -> it.caughtUp() && it.problems().isEmpty()).isPresent());
+stopCopiers();
+}
+
+private void reportsATombstoneThatItMayHaveMissed() throws InterruptedException {
         east.importer("table", 0).append(1, List.of(), 5);
         long version = west.standby().describe().role().version();
         try (var copier = MillraceClient.builder().bootstrap(WEST.cluster().bootstrap()).roleVersion(version).build()) {
@@ -183,13 +199,13 @@ class StandbyCommandsTest {
         UUID orders = east.admin().describeTopic("orders").uuid();
 
         assertThat(run(WEST, "failover --dry-run")).startsWith("0 ");
-        assertThat(run(WEST, "failover --offset-gap 1000")).startsWith("0 ").contains("the copy ends at offset 2");
+        assertThat(run(WEST, "failover --offset-gap 1000 --drop-topic recreated")).startsWith("0 ").contains("the copy ends at offset 2");
         assertThat(send(west, "orders", "new")).isEqualTo(1_002);
         assertThatThrownBy(() -> send(east, "orders", "late")).hasMessageContaining("read-only");
 
         assertThat(run(WEST, "failback")).startsWith("1 ");
         assertThat(run(EAST, "failback")).startsWith("1 ").contains("--export");
-        assertThat(run(EAST, "failback --export " + export)).startsWith("0 ").contains("items exported: 3", "topic table must be deleted");
+        assertThat(run(EAST, "failback --export " + export)).startsWith("0 ").contains("items exported: 4", "topic table must be deleted");
         assertThat(run(EAST, "failback --export " + export)).startsWith("0 ");
         startCopier(EAST, "");
         awaitEqualContents();

@@ -1,5 +1,12 @@
 package io.millrace.cli.mirror;
 
+import java.util.ArrayList;
+import io.millrace.cli.standby.FailbackExport;
+import java.util.stream.IntStream;
+import java.util.Random;
+import io.millrace.cli.mirror.state.StateCopier;
+import org.junit.jupiter.params.provider.ValueSource;
+import io.millrace.protocol.standby.ClusterRole;
 import org.junit.jupiter.params.provider.FieldSource;
 import io.millrace.cli.mirror.Lineage;
 import java.util.List;
@@ -48,4 +55,28 @@ class StandbySimulationTest {
                 .getMethod("findViolation", long.class, long.class).invoke(null, 0, SEEDS);
         assertThat(found).asString().startsWith("seed ");
     }
+
+    /** The old primary loses the copied records from offset 10 on, and then acknowledges others at their offsets. */
+@ParameterizedTest
+@ValueSource(ints = {12, 20, 25})
+void recordsAtReusedOffsetsAreExported(int end) {
+var east = new ModelCluster("east", new Random(1), () -> {});
+var west = new ModelCluster("west", new Random(2), () -> {});
+var original = east.create(ModelCluster.UNFLUSHED);
+var failover = new Switchover(west, "failover");
+west.changeRole(failover.checkStart(west.describe(), new ClusterRole.Peer("east", "east"), east.role()));
+var copy = west.create(ModelCluster.UNFLUSHED);
+west.ledger.put(copy.uuid.toString(), "east/0 " + original.uuid.getMostSignificantBits());
+west.ledger.put("user ops", StateCopier.COPIED);
+IntStream.range(0, 20).forEach(value -> copy.stored.put(copy.end++, value));
+IntStream.range(0, end).forEach(value -> original.stored.put(original.end++, value < 10 ? value : 100 + value));
+failover.becomePrimary(west.role(), 1_000);
+
+List<FailbackExport.Range> tails = new ArrayList<>();
+new Switchover(east, "failback").failBack(west, plan -> tails.addAll(plan.tails()), false);
+
+assertThat(tails).singleElement().matches(it -> it.from() > 0 && it.from() <= 10 && it.until() == end);
+assertThat(east.topics).as("the topic is copied again").isEmpty();
+assertThat(east.ledger).as("a shared super user is not its own").containsKey("user ops");
+}
 }

@@ -120,8 +120,7 @@ public final class ReadHandler {
      * @param highWatermark the high watermark when the search started; later records were not searched, so the client
      *     must still read them
      */
-    private record TimestampFound(
-            GetOffsets get,
+    private record TimestampFound(GetOffsets get, long fromOffset,
             long highWatermark,
             long lastStableOffset,
             long compactedEnd,
@@ -322,7 +321,10 @@ public final class ReadHandler {
         }
     }
 
-    private void serve(GetOffsets get) {
+    private void serve(GetOffsets get) { serve(get, 0); }
+
+/** @param fromOffset the first offset that a search by time may return */
+private void serve(GetOffsets get, long fromOffset) {
         if ((!replica.isServing() && !replica.isLogStartOffsetKnown())
                 || replica.transactions().isEmpty()) {
             reject(get); // the replica has just started and does not know the commit index yet
@@ -343,12 +345,11 @@ public final class ReadHandler {
                     new TimestampSearch(
                                     replica.log(),
                                     get.timestampMillis().getAsLong(),
-                                    Math.max(replica.logStartOffset(), localStart),
+                                    Math.max(Math.max(replica.logStartOffset(), localStart), fromOffset),
                                     replica.offsets().commitIndex(),
                                     searchExecutor())
                             .start(highWatermark),
-                    (found, failure) -> new TimestampFound(
-                            get,
+                    (found, failure) -> new TimestampFound(get, fromOffset,
                             highWatermark,
                             stable,
                             compactedEnd,
@@ -366,18 +367,19 @@ public final class ReadHandler {
     private void onTimestampFound(TimestampFound search) {
         searches--;
         GetOffsets get = search.get();
-        if (search.compactedEnd() != replica.log().compactedEndOffset()
+long from = Math.max(replica.logStartOffset(), search.fromOffset());
+if (search.compactedEnd() != replica.log().compactedEndOffset()
                 || search.localStart() != replica.localStartOffset()) {
             serve(get); // records moved to the compacted or remote log during the search
         } else if (search.failure() != null) {
             respond(get, onReadFailure(get.requestId(), "timestamps", search.failure()));
-        } else if (replica.logStartOffset() < search.localStart()) {
+        } else if (from < search.localStart()) {
             long end = Math.min(
                     search.localStart(), get.mode().endOffset(search.highWatermark(), search.lastStableOffset()));
             readRemote(
                     get,
                     (log, manifest) -> log.findTimestamp(
-                            manifest, get.timestampMillis().getAsLong(), replica.logStartOffset(), end),
+                            manifest, get.timestampMillis().getAsLong(), from, end),
                     older -> completeSearch(search, older.or(search::found)));
         } else {
             completeSearch(search, search.found());
@@ -388,7 +390,9 @@ public final class ReadHandler {
         GetOffsets get = search.get();
         if (found.filter(at -> at.offset() < replica.logStartOffset()).isPresent()) {
             serve(get); // the record was deleted during the search
-        } else if (found.isEmpty() && !replica.isServing()) {
+        } else if (found.filter(at -> load.seal().discards(at.offset(), at.offset() + 1)).isPresent()) {
+serve(get, load.seal().skipDiscarded(found.orElseThrow().offset()));
+} else if (found.isEmpty() && !replica.isServing()) {
             reject(get); // the leader may have a matching record
         } else {
             respond(get, offsets(get, search.highWatermark(), search.lastStableOffset(), found));
