@@ -1,21 +1,21 @@
 package io.millrace.cli.mirror;
 
 import io.millrace.cli.support.CliException;
-import java.util.LinkedHashSet;
-import java.util.Set;
-import org.apache.kafka.common.ClusterResourceListener;
-import org.apache.kafka.common.ClusterResource;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import java.lang.reflect.Field;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Properties;
+import java.util.Set;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.internals.AbstractFetch;
 import org.apache.kafka.clients.consumer.internals.ClassicKafkaConsumer;
 import org.apache.kafka.clients.consumer.internals.CompletedFetch;
 import org.apache.kafka.clients.consumer.internals.FetchBuffer;
+import org.apache.kafka.common.ClusterResource;
+import org.apache.kafka.common.ClusterResourceListener;
 import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.serialization.Deserializer;
 import org.jspecify.annotations.Nullable;
@@ -42,22 +42,26 @@ final class CodecDeserializer implements Deserializer<CodecDeserializer.Decoded>
 
     private final Set<String> clusterIds = new LinkedHashSet<>();
 
-KafkaConsumer<Decoded, Decoded> newConsumer(Properties properties) {
-consumer = new KafkaConsumer<>(properties, this, this);
-return consumer;
-}
+    KafkaConsumer<Decoded, Decoded> newConsumer(Properties properties) {
+        consumer = new KafkaConsumer<>(properties, this, this);
+        return consumer;
+    }
 
-@Override
-public void onUpdate(ClusterResource cluster) {
-if (cluster.clusterId() != null) { clusterIds.add(cluster.clusterId()); }
-}
+    @Override
+    public void onUpdate(ClusterResource cluster) {
+        if (cluster.clusterId() != null) {
+            clusterIds.add(cluster.clusterId());
+        }
+    }
 
-/** Kafka's consumer would follow its topics into another cluster that has taken the addresses of the first. */
-void checkCluster() {
-if (clusterIds.size() > 1) { throw new CliException("the source's addresses have led to different clusters: " + clusterIds); }
-}
+    /** Kafka's consumer would follow its topics into another cluster that has taken the addresses of the first. */
+    void checkCluster() {
+        if (clusterIds.size() > 1) {
+            throw new CliException("the source's addresses have led to different clusters: " + clusterIds);
+        }
+    }
 
-@Override
+    @Override
     public Decoded deserialize(String topic, byte[] data) {
         try {
             Object current = Objects.requireNonNull(consumer);

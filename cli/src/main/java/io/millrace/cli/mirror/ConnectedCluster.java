@@ -1,9 +1,5 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.client.consumer.FetchedRecords;
-import java.util.Optional;
-import java.util.function.Predicate;
-import io.millrace.protocol.record.StoredRecord;
 import io.millrace.cli.support.CliException;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
@@ -14,7 +10,9 @@ import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,8 +20,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -133,28 +133,37 @@ final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
 
     @Override
     public Set<String> compactedTopics() {
-return topicsWith(settings -> settings.getOrDefault("cleanup.policy", "").contains("compact"));
-}
+        return topicsWith(
+                settings -> settings.getOrDefault("cleanup.policy", "").contains("compact"));
+    }
 
-@Override
-public Set<String> unflushedTopics() {
-return topicsWith(settings -> !settings.getOrDefault("flush.policy", "commit").equals("commit"));
-}
+    @Override
+    public Set<String> unflushedTopics() {
+        return topicsWith(
+                settings -> !settings.getOrDefault("flush.policy", "commit").equals("commit"));
+    }
 
-private Set<String> topicsWith(Predicate<Map<String, String>> settings) {
-return client.admin().listTopics(false).stream().filter(topic -> settings.test(topic.configs())).map(TopicDescription::name).collect(Collectors.toSet());
-}
+    private Set<String> topicsWith(Predicate<Map<String, String>> settings) {
+        return client.admin().listTopics(false).stream()
+                .filter(topic -> settings.test(topic.configs()))
+                .map(TopicDescription::name)
+                .collect(Collectors.toSet());
+    }
 
-@Override
-public Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until) {
-LogBounds log = bounds(partition);
-for (long offset = Math.max(from, log.start()); offset < Math.min(until, log.lastStable()); ) {
-FetchedRecords fetched = client.reader(partition.topic(), partition.partition()).fetch(offset).join();
-if (!fetched.records().isEmpty()) { return Optional.of(fetched.records().get(0)).filter(record -> record.offset() < until); }
-offset = fetched.nextOffset();
-}
-return Optional.empty();
-}
+    @Override
+    public Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until) {
+        LogBounds log = bounds(partition);
+        for (long offset = Math.max(from, log.start()); offset < Math.min(until, log.lastStable()); ) {
+            FetchedRecords fetched = client.reader(partition.topic(), partition.partition())
+                    .fetch(offset)
+                    .join();
+            if (!fetched.records().isEmpty()) {
+                return Optional.of(fetched.records().get(0)).filter(record -> record.offset() < until);
+            }
+            offset = fetched.nextOffset();
+        }
+        return Optional.empty();
+    }
 
     @Override
     public Map<String, String> readLedger() {

@@ -33,11 +33,14 @@ final class CopyProgress {
             Map<String, SourceCluster.Topic> topics,
             Map<TopicPartition, Long> ends) {
         /** Returns the topics of which some ends are unknown. */
-List<String> offlineTopics() {
-return topics.values().stream().filter(it -> !it.offline().isEmpty()).map(SourceCluster.Topic::name).toList();
-}
+        List<String> offlineTopics() {
+            return topics.values().stream()
+                    .filter(it -> !it.offline().isEmpty())
+                    .map(SourceCluster.Topic::name)
+                    .toList();
+        }
 
-String idOf(String topic) {
+        String idOf(String topic) {
             SourceCluster.Topic found = topics.get(topic);
             return found == null ? "" : found.id();
         }
@@ -64,9 +67,9 @@ String idOf(String topic) {
             pending.removeLast();
         }
         if (sample.offlineTopics().isEmpty()) {
-pending.add(sample);
-transactional.retainAll(sample.ends().keySet());
-}
+            pending.add(sample);
+            transactional.retainAll(sample.ends().keySet());
+        }
         latest = sample;
         onCopied(ends, Set.of());
     }

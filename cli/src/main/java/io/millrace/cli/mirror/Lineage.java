@@ -1,17 +1,16 @@
 package io.millrace.cli.mirror;
 
-import java.util.Set;
 import io.millrace.cli.mirror.state.StateCopier;
 import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.apache.kafka.common.Uuid;
 
 /**
  * The entries of the {@link MirrorLedger} that say which records two clusters have in common. They are stored, so their
@@ -45,7 +44,9 @@ final class Lineage {
     }
 
     /** Returns the id as {@link SourceCluster} reports it to a standby. */
-static String topicId(TopicIdentity topic) { return Long.toString(topic.id()); }
+    static String topicId(TopicIdentity topic) {
+        return Long.toString(topic.id());
+    }
 
     /** Returns the id of the primary's topic of which this one is a true copy. */
     static Optional<String> sourceOf(UUID topic, ClusterRole standby, Map<String, String> ledger) {
@@ -65,7 +66,8 @@ static String topicId(TopicIdentity topic) { return Long.toString(topic.id()); }
                 found.put(
                         copy,
                         new Divergence(
-                                fields[1], fields[2],
+                                fields[1],
+                                fields[2],
                                 Stream.of(fields[3].split(","))
                                         .map(Long::valueOf)
                                         .toList()));
@@ -75,13 +77,13 @@ static String topicId(TopicIdentity topic) { return Long.toString(topic.id()); }
     }
 
     /**
- * Returns the entries that an old primary takes over. They mark the users and groups that both clusters share, so
- * that it does not keep a deleted super user as one of its own.
- */
-static Map<String, String> inherited(Map<String, String> ledger) {
-Map<String, String> entries = new TreeMap<>(ledger);
-entries.values().retainAll(Set.of(StateCopier.COPIED));
-entries.put(SYNCED, ledger.getOrDefault(SYNCED, ""));
-return entries;
-}
+     * Returns the entries that an old primary takes over. They mark the users and groups that both clusters share, so
+     * that it does not keep a deleted super user as one of its own.
+     */
+    static Map<String, String> inherited(Map<String, String> ledger) {
+        Map<String, String> entries = new TreeMap<>(ledger);
+        entries.values().retainAll(Set.of(StateCopier.COPIED));
+        entries.put(SYNCED, ledger.getOrDefault(SYNCED, ""));
+        return entries;
+    }
 }

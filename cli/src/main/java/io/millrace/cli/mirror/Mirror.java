@@ -208,16 +208,17 @@ final class Mirror implements AutoCloseable {
         inParallel(
                 partitions, partition -> copied.put(partition, target.backups().bounds(convert(partition))));
         Set<TopicPartition> online = new HashSet<>(partitions);
-online.removeIf(it -> standby != null && topicOf(it).offline().contains(it.partition()));
-Map<TopicPartition, Long> ends = source.highWatermarks(online); Map<TopicPartition, Long> starts = source.startOffsets(online);
+        online.removeIf(it -> standby != null && topicOf(it).offline().contains(it.partition()));
+        Map<TopicPartition, Long> ends = source.highWatermarks(online);
+        Map<TopicPartition, Long> starts = source.startOffsets(online);
         Map<TopicPartition, Long> lastOffsets = new HashMap<>();
         copied.forEach((partition, bounds) -> {
             long start = starts.getOrDefault(partition, 0L);
             long position = bounds.highWatermark();
             boolean hasRecords = bounds.start() < position;
             if (!online.contains(partition)) {
-stopped.put(partition, partition + " has no leader in the primary");
-} else if (position > ends.getOrDefault(partition, 0L)) {
+                stopped.put(partition, partition + " has no leader in the primary");
+            } else if (position > ends.getOrDefault(partition, 0L)) {
                 onDifference(partition, position - 1);
             } else if (position < start) {
                 skip(partition, position, start, hasRecords);
@@ -278,7 +279,8 @@ stopped.put(partition, partition + " has no leader in the primary");
         inParallel(positions.keySet(), partition -> {
             long start = Math.min(starts.getOrDefault(partition, 0L), positionOf(partition));
             if (start > appliedStarts.getOrDefault(partition, 0L)
-                    && !onlyCompacts(partition) && !stopped.containsKey(partition)) {
+                    && !onlyCompacts(partition)
+                    && !stopped.containsKey(partition)) {
                 target.admin().deleteRecords(partition.topic(), partition.partition(), start);
                 appliedStarts.put(partition, start);
             }
@@ -572,10 +574,10 @@ stopped.put(partition, partition + " has no leader in the primary");
     }
 
     private boolean onlyCompacts(TopicPartition partition) {
-return "compact".equals(topicOf(partition).settings().get("cleanup.policy"));
-}
+        return "compact".equals(topicOf(partition).settings().get("cleanup.policy"));
+    }
 
-private boolean isCompacted(TopicPartition partition) {
+    private boolean isCompacted(TopicPartition partition) {
         return topicOf(partition).isCompacted();
     }
 

@@ -1,6 +1,5 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.cli.mirror.state.StateCopier;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
@@ -10,6 +9,7 @@ import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -18,8 +18,8 @@ final class MirrorOptions {
     boolean cutover;
     boolean ignoreTimestamps;
 
-/** Whether a topic is identified by the lower half of its id, which is the id that a Millrace has for it. */
-boolean shortTopicIds;
+    /** Whether a topic is identified by the lower half of its id, which is the id that a Millrace has for it. */
+    boolean shortTopicIds;
 
     @Option(
             names = "--topics",

@@ -1,7 +1,5 @@
 package io.millrace.cli.mirror;
 
-import org.apache.kafka.clients.consumer.ConsumerRecords;
-import org.apache.kafka.common.Uuid;
 import io.millrace.cli.mirror.CodecDeserializer.Decoded;
 import io.millrace.cli.support.CliException;
 import io.millrace.client.consumer.OffsetAndMetadata;
@@ -38,10 +36,12 @@ import org.apache.kafka.clients.admin.GroupListing;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.acl.AclBinding;
 import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.config.ConfigResource;
@@ -67,10 +67,10 @@ final class SourceCluster implements AutoCloseable {
     static final Set<String> RETENTION_SETTINGS = Set.of("cleanup.policy", "retention.ms", "retention.bytes");
 
     /**
- * A topic. Its id changes when it is created again, except in Kafka before 2.8.
- *
- * @param offline the partitions without a leader
- */
+     * A topic. Its id changes when it is created again, except in Kafka before 2.8.
+     *
+     * @param offline the partitions without a leader
+     */
     record Topic(String name, String id, int partitions, Map<String, String> settings, Set<Integer> offline) {
         boolean isCompacted() {
             return settings.getOrDefault("cleanup.policy", "").contains("compact");
@@ -85,15 +85,15 @@ final class SourceCluster implements AutoCloseable {
     record Chunk(List<StoredRecord> records, List<Compression> codecs, long nextOffset) {}
 
     private final CodecDeserializer deserializer = new CodecDeserializer();
-private final Admin admin;
+    private final Admin admin;
     private final KafkaConsumer<Decoded, Decoded> consumer;
     private final Duration timeout;
-private final boolean shortTopicIds;
+    private final boolean shortTopicIds;
     private final Set<TopicPartition> transactional = new HashSet<>();
 
     SourceCluster(MirrorOptions options, Duration timeout) {
         this.timeout = timeout;
-this.shortTopicIds = options.shortTopicIds;
+        this.shortTopicIds = options.shortTopicIds;
         Properties properties = new Properties();
         int millis = (int) Math.min(timeout.toMillis(), Integer.MAX_VALUE);
         properties.putAll(Map.of(
@@ -164,7 +164,11 @@ this.shortTopicIds = options.shortTopicIds;
                         topic.name(),
                         format(topic.topicId()),
                         topic.partitions().size(),
-                        settingsOf(Objects.requireNonNull(configs.get(resource(topic.name())))), topic.partitions().stream().filter(it -> it.leader() == null || it.leader().isEmpty()).map(it -> it.partition()).collect(Collectors.toSet())))
+                        settingsOf(Objects.requireNonNull(configs.get(resource(topic.name())))),
+                        topic.partitions().stream()
+                                .filter(it -> it.leader() == null || it.leader().isEmpty())
+                                .map(it -> it.partition())
+                                .collect(Collectors.toSet())))
                 .toList();
     }
 
@@ -182,10 +186,10 @@ this.shortTopicIds = options.shortTopicIds;
     }
 
     private String format(Uuid topicId) {
-return shortTopicIds ? Long.toString(topicId.getLeastSignificantBits()) : topicId.toString();
-}
+        return shortTopicIds ? Long.toString(topicId.getLeastSignificantBits()) : topicId.toString();
+    }
 
-private static ConfigResource resource(String topic) {
+    private static ConfigResource resource(String topic) {
         return new ConfigResource(ConfigResource.Type.TOPIC, topic);
     }
 
@@ -292,11 +296,15 @@ private static ConfigResource resource(String topic) {
     }
 
     /** Also replaces an offset error, which would make the caller compare the copies with another cluster. */
-private ConsumerRecords<Decoded, Decoded> pollOnce(Duration wait) {
-try { return consumer.poll(wait); } finally { deserializer.checkCluster(); }
-}
+    private ConsumerRecords<Decoded, Decoded> pollOnce(Duration wait) {
+        try {
+            return consumer.poll(wait);
+        } finally {
+            deserializer.checkCluster();
+        }
+    }
 
-/** Returns the partitions in which records of a transaction were read since the last call. */
+    /** Returns the partitions in which records of a transaction were read since the last call. */
     Set<TopicPartition> takeTransactional() {
         Set<TopicPartition> taken = new HashSet<>(transactional);
         transactional.clear();
@@ -310,8 +318,8 @@ try { return consumer.poll(wait); } finally { deserializer.checkCluster(); }
         for (long progressNanos = System.nanoTime(); found.size() < offsets.size(); ) {
             Map<TopicPartition, Chunk> chunks = poll();
             // An empty response, as during a remote read, is not a gap.
-chunks.entrySet().removeIf(it -> it.getValue().nextOffset() <= offsets.getOrDefault(it.getKey(), 0L));
-pause(chunks.keySet());
+            chunks.entrySet().removeIf(it -> it.getValue().nextOffset() <= offsets.getOrDefault(it.getKey(), 0L));
+            pause(chunks.keySet());
             chunks.forEach((partition, chunk) -> found.putIfAbsent(
                     partition,
                     chunk.records().stream()

@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.client.common.MillraceException;
 import io.millrace.cli.standby.PeerClients;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
@@ -72,11 +73,11 @@ abstract class StandbyCommand extends ClientCommand {
         }
         disconnect();
         try {
-peerClient = PeerClients.connect(from, config, timeout).orElse(null);
-} catch (MillraceException e) {
-// The usual advice for this error concerns --bootstrap-server.
-throw new CliException(e.getMessage() + adviceIfUnreachable());
-}
+            peerClient = PeerClients.connect(from, config, timeout).orElse(null);
+        } catch (MillraceException e) {
+            // The usual advice for this error concerns --bootstrap-server.
+            throw new CliException(e.getMessage() + adviceIfUnreachable());
+        }
         return Optional.ofNullable(peerClient).map(client -> {
             checkClusterId(client.standby().status().clusterId());
             return new ConnectedCluster(
@@ -89,9 +90,11 @@ throw new CliException(e.getMessage() + adviceIfUnreachable());
         });
     }
 
-    String adviceIfUnreachable() { return ""; }
+    String adviceIfUnreachable() {
+        return "";
+    }
 
-final ConnectedCluster connectToMillrace() {
+    final ConnectedCluster connectToMillrace() {
         return connect(timeout()).orElseThrow(() -> new CliException(from + " is not a Millrace 2.1 or later"));
     }
 
@@ -114,7 +117,7 @@ final ConnectedCluster connectToMillrace() {
         options.validate(this);
         options.from = from;
         options.config = config;
-options.shortTopicIds = true;
+        options.shortTopicIds = true;
         options.skipDeleted = true; // The primary does not have these records either.
         if (primary.isPresent()
                 && (options.acls

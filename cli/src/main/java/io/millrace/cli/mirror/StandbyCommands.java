@@ -1,9 +1,5 @@
 package io.millrace.cli.mirror;
 
-import java.util.HashSet;
-import java.util.Map;
-import java.util.Set;
-import io.millrace.protocol.TopicPartition;
 import io.millrace.cli.standby.FailbackExport;
 import io.millrace.cli.standby.ReplayCommand;
 import io.millrace.cli.standby.StatusCommand;
@@ -13,13 +9,17 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Text;
 import io.millrace.client.admin.StandbyAdmin.Status;
 import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.standby.CopierReport;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -93,7 +93,10 @@ public final class StandbyCommands extends CommandGroup {
                                 + " and make this cluster the primary\n");
                 return;
             }
-            options.cutover = true;
+            if (primary.filter(it -> it.describe().role().kind() == Kind.DEMOTED).isPresent()) {
+console.warn(List.of("both clusters are read-only until this command succeeds, or 'millrace standby resume' runs on the old primary"));
+}
+options.cutover = true;
             try (var lease = new CopierLease(
                             here.client().standby(), held, new CopyProgress(StandbySession.nowMillis()), console);
                     var session = new StandbySession(
@@ -117,9 +120,11 @@ public final class StandbyCommands extends CommandGroup {
         }
 
         @Override
-String adviceIfUnreachable() { return ". If the primary is lost, use 'millrace standby failover'"; }
+        String adviceIfUnreachable() {
+            return ". If the primary is lost, use 'millrace standby failover'";
+        }
 
-private void switchFrom(
+        private void switchFrom(
                 ConnectedCluster primary, Switchover switchover, ClusterRole held, StandbySession session) {
             console.report("making the primary read-only\n");
             try {
@@ -162,10 +167,13 @@ private void switchFrom(
                                 + " that only the old primary has in any partition. Default: 1000000000.")
         private long offsetGap = 1_000_000_000;
 
-        @Option(names = "--drop-topic", paramLabel = "TOPIC", description = "Delete this copy, because one of its partitions has no leader. Can be repeated.")
-private Set<String> dropped = new HashSet<>();
+        @Option(
+                names = "--drop-topic",
+                paramLabel = "TOPIC",
+                description = "Delete this copy, because one of its partitions has no leader. Can be repeated.")
+        private Set<String> dropped = new HashSet<>();
 
-Failover(Console console) {
+        Failover(Console console) {
             super(console);
         }
 
@@ -193,7 +201,8 @@ Failover(Console console) {
                 console.report(FailoverReport.format(ends, own.copier()) + "Each partition "
                         + (dryRun ? "would skip " : "has skipped ") + gap + " offsets.\n"
                         + (dryRun
-                                ? "would make this cluster the primary in place of " + role.peer() + ", and make that read-only. If it still runs, use 'millrace standby promote'\n"
+                                ? "would make this cluster the primary in place of " + role.peer()
+                                        + ", and make that read-only. If it still runs, use 'millrace standby promote'\n"
                                 : IS_PRIMARY));
             }
             if (!dryRun) {
@@ -210,17 +219,21 @@ Failover(Console console) {
         }
 
         private Map<TopicPartition, Long> failOver(Status own, Switchover switchover, long gap) {
-var topics = Switchover.topicsOf(own).stream().filter(it -> dropped.contains(it.name())).toList();
-ClusterRole role = switchover.stopCopying(own.role(), gap, topics);
-try {
-return switchover.becomePrimary(role, gap);
-} catch (MillraceException e) {
-console.warn(List.of("the failover is unfinished; repeat it, with --drop-topic for a topic that stays without a leader"));
-throw e;
-}
-}
+            var topics = Switchover.topicsOf(own).stream()
+                    .filter(it -> dropped.contains(it.name()))
+                    .toList();
+            ClusterRole role = switchover.stopCopying(own.role(), gap, topics);
+            try {
+                return switchover.becomePrimary(role, gap);
+            } catch (MillraceException e) {
+                console.warn(
+                        List.of(
+                                "the failover is unfinished; repeat it, with --drop-topic for a topic that stays without a leader"));
+                throw e;
+            }
+        }
 
-/** In an unfinished failback, the logs may still end before the gap of the previous failover. */
+        /** In an unfinished failback, the logs may still end before the gap of the previous failover. */
         private long gapOf(Status own) {
             ClusterRole role = own.role();
             long lag = own.copier().stream()

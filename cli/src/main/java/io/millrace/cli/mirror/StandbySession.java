@@ -92,8 +92,10 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
         recopy.clear();
         repeat("primary", () -> {
             Observation next = observe();
-observed.set(next);
-return next.sample().offlineTopics().stream().map(topic -> "topic '" + topic + "' has a partition without a leader in the primary").toList();
+            observed.set(next);
+            return next.sample().offlineTopics().stream()
+                    .map(topic -> "topic '" + topic + "' has a partition without a leader in the primary")
+                    .toList();
         });
         repeat("state", this::copyState);
         while (!lease.isLost()) {
@@ -139,7 +141,8 @@ return next.sample().offlineTopics().stream().map(topic -> "topic '" + topic + "
         long millis = nowMillis();
         Map<String, SourceCluster.Topic> topics = mirror.listTopics();
         Set<TopicPartition> partitions = topics.values().stream()
-                .flatMap(topic -> topic.allPartitions().filter(it -> !topic.offline().contains(it.partition())))
+                .flatMap(topic ->
+                        topic.allPartitions().filter(it -> !topic.offline().contains(it.partition())))
                 .collect(Collectors.toSet());
         var starts = CompletableFuture.supplyAsync(() -> source.startOffsets(partitions), background);
         var observation =
@@ -296,10 +299,10 @@ return next.sample().offlineTopics().stream().map(topic -> "topic '" + topic + "
     }
 
     private void copyStableRecords() {
-Observation observation = observe();
-apply(observation, true);
+        Observation observation = observe();
+        apply(observation, true);
         mirror.copyUntil(source.lastStableOffsets(mirror.positions().keySet()), timeout);
-mirror.copyStartOffsets(observation.starts());
+        mirror.copyStartOffsets(observation.starts());
     }
 
     /** Copies everything from a sealed primary. Throws if a record is missing, and returns all other problems. */

@@ -52,8 +52,12 @@ final class StartCommand extends StandbyCommand {
 
     @Override
     void run(ConnectedCluster here, Status own, Switchover switchover) {
-        Switchover.refuseIf(own.role().version() == 0 && Switchover.topicsOf(own).isEmpty() && !here.client().schemas().list("", true).isEmpty(), "this cluster has schemas, which the copy would replace; check the direction");
-for (String topic : recopy) {
+        Switchover.refuseIf(
+                own.role().version() == 0
+                        && Switchover.topicsOf(own).isEmpty()
+                        && !here.client().schemas().list("", true).isEmpty(),
+                "this cluster has schemas, which the copy would replace; check the direction");
+        for (String topic : recopy) {
             Switchover.refuseIf(
                     own.topics().stream().noneMatch(it -> it.name().equals(topic)),
                     "there is no copy of topic '" + topic + "'");
@@ -83,7 +87,8 @@ for (String topic : recopy) {
         } catch (ParameterException e) {
             throw e;
         } catch (RuntimeException e) {
-            String problem = String.valueOf(MirrorCommand.unwrap(e).getMessage()).replaceFirst(" \\(gave up after .*", "");
+            String problem =
+                    String.valueOf(MirrorCommand.unwrap(e).getMessage()).replaceFirst(" \\(gave up after .*", "");
             if (!problem.equals(reported)) {
                 console.warn(List.of(problem + "; retrying"));
             }
@@ -105,8 +110,9 @@ for (String topic : recopy) {
                     "this cluster has the role " + role.kind() + ", and this process is not its copier; waiting\n");
         }
         // The process that has just changed the role may not have reported yet.
-boolean isVacant = own.reportAge().toMillis() >= TAKEOVER_MILLIS && StandbySession.nowMillis() - seenMillis >= TAKEOVER_MILLIS / 4;
-if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && isVacant)) {
+        boolean isVacant = own.reportAge().toMillis() >= TAKEOVER_MILLIS
+                && StandbySession.nowMillis() - seenMillis >= TAKEOVER_MILLIS / 4;
+        if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && isVacant)) {
             copy(here, own, switchover);
         } else if (role.acceptsWrites() && !hasDemoted) {
             demoteOldPrimary(switchover, Duration.ofSeconds(5));
@@ -118,8 +124,13 @@ if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && isVacant)) {
     private void copy(ConnectedCluster here, Status own, Switchover switchover) {
         Optional<ConnectedCluster> primary = connect(timeout());
         ClusterRole next = checkCopier(switchover, own, primary, options);
-// The service may run beside both clusters. While both are empty, nothing shows the direction.
-Switchover.refuseIf(waits && own.role().version() == 0 && primary.filter(it -> it.describe().topics().isEmpty()).isPresent(), "waiting for the first topic of " + next.peer());
+        // The service may run beside both clusters. While both are empty, nothing shows the direction.
+        Switchover.refuseIf(
+                waits
+                        && own.role().version() == 0
+                        && primary.filter(it -> it.describe().topics().isEmpty())
+                                .isPresent(),
+                "waiting for the first topic of " + next.peer());
         CopyProgress progress = lease != null && lease.role.equals(own.role())
                 ? lease.progress
                 : new CopyProgress(StandbySession.nowMillis());

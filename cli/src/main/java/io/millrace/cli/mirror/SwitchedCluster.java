@@ -1,14 +1,14 @@
 package io.millrace.cli.mirror;
 
-import java.util.Optional;
-import io.millrace.protocol.record.StoredRecord;
 import io.millrace.client.admin.BackupAdmin.LogBounds;
 import io.millrace.client.admin.StandbyAdmin.SealTarget;
 import io.millrace.client.admin.StandbyAdmin.Status;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /** What a {@link Switchover} does to one Millrace cluster. A call with an outdated version of its role fails. */
@@ -31,11 +31,11 @@ interface SwitchedCluster {
 
     Set<String> compactedTopics();
 
-/** Returns the topics that acknowledge records before they are fsynced. */
-Set<String> unflushedTopics();
+    /** Returns the topics that acknowledge records before they are fsynced. */
+    Set<String> unflushedTopics();
 
-/** Returns the first committed record of an offset range. */
-Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until);
+    /** Returns the first committed record of an offset range. */
+    Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until);
 
     Map<String, String> readLedger();
 

@@ -1,6 +1,5 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.protocol.record.StoredRecord;
 import io.millrace.cli.mirror.Lineage.Divergence;
 import io.millrace.cli.standby.FailbackExport;
 import io.millrace.cli.support.CliException;
@@ -9,6 +8,7 @@ import io.millrace.client.admin.StandbyAdmin.SealTarget;
 import io.millrace.client.admin.StandbyAdmin.Status;
 import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.standby.ClusterRole.Peer;
@@ -131,7 +131,7 @@ record Switchover(SwitchedCluster here, String process) {
      */
     Map<TopicPartition, Long> becomePrimary(ClusterRole current, long offsetGap) {
         ClusterRole role = stopCopying(current, offsetGap, List.of());
-List<TopicIdentity> topics = topicsOf(here.describe());
+        List<TopicIdentity> topics = topicsOf(here.describe());
         Map<TopicPartition, Long> ends = endsOf(here.seal(role.version(), plainSeals(topics)));
         // Read after the seal. If another attempt has added a gap to these ends, it has recorded the true ones before.
         Map<String, String> ledger = here.readLedger();
@@ -139,7 +139,8 @@ List<TopicIdentity> topics = topicsOf(here.describe());
         Map<String, String> changes = new TreeMap<>();
         for (TopicIdentity topic : topics) {
             if (!recorded.containsKey(topic.uuid())) {
-                var added = new Divergence(Lineage.topicId(topic),
+                var added = new Divergence(
+                        Lineage.topicId(topic),
                         Lineage.sourceOf(topic.uuid(), role, ledger).orElse("-"),
                         partitionsOf(topic).map(it -> ends.getOrDefault(it, 0L)).toList());
                 changes.put(Lineage.END + topic.uuid(), added.encode(role.epoch()));
@@ -158,20 +159,20 @@ List<TopicIdentity> topics = topicsOf(here.describe());
     }
 
     /** The first step of {@link #becomePrimary}. It deletes topics that cannot be sealed, so a failback exports them. */
-ClusterRole stopCopying(ClusterRole current, long offsetGap, List<TopicIdentity> dropped) {
-ClusterRole role = current;
-if (role.kind() != Kind.PROMOTING) {
-role = current.next(Kind.PROMOTING, process).withOffsetGap(offsetGap);
-here.changeRole(role);
-}
-for (TopicIdentity topic : dropped) {
-here.writeLedger(role.version(), Map.of(Lineage.END + topic.uuid(), ""));
-here.deleteTopic(role.version(), topic.name());
-}
-return role;
-}
+    ClusterRole stopCopying(ClusterRole current, long offsetGap, List<TopicIdentity> dropped) {
+        ClusterRole role = current;
+        if (role.kind() != Kind.PROMOTING) {
+            role = current.next(Kind.PROMOTING, process).withOffsetGap(offsetGap);
+            here.changeRole(role);
+        }
+        for (TopicIdentity topic : dropped) {
+            here.writeLedger(role.version(), Map.of(Lineage.END + topic.uuid(), ""));
+            here.deleteTopic(role.version(), topic.name());
+        }
+        return role;
+    }
 
-/** Returns the recorded ends of these topics. */
+    /** Returns the recorded ends of these topics. */
     static Map<TopicPartition, Long> recordedEnds(List<TopicIdentity> topics, Map<UUID, Divergence> recorded) {
         Map<TopicPartition, Long> ends = new LinkedHashMap<>();
         for (TopicIdentity topic : topics) {
@@ -191,9 +192,10 @@ return role;
                 !old.clusterId().equals(own.role().peer().clusterId()),
                 "this cluster has replaced " + own.role().peer() + ", not cluster " + old.clusterId());
         if (old.role().acceptsWrites() && old.role().epoch() < own.role().epoch()) {
-            ClusterRole demoted = old.role().next(Kind.DEMOTED, process).withPeer(new Peer(own.clusterId(), here.address()));
-replaced.changeRole(demoted);
-replaced.seal(demoted.version(), plainSeals(topicsOf(old)));
+            ClusterRole demoted =
+                    old.role().next(Kind.DEMOTED, process).withPeer(new Peer(own.clusterId(), here.address()));
+            replaced.changeRole(demoted);
+            replaced.seal(demoted.version(), plainSeals(topicsOf(old)));
         }
     }
 
@@ -250,9 +252,9 @@ replaced.seal(demoted.version(), plainSeals(topicsOf(old)));
 
     private FailbackPlan planFailback(
             List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, SwitchedCluster other) {
-Map<String, String> ledger = other.readLedger();
-Set<String> remaining = primary.topics().stream().map(Lineage::topicId).collect(Collectors.toSet());
-Set<String> unflushed = here.unflushedTopics();
+        Map<String, String> ledger = other.readLedger();
+        Set<String> remaining = primary.topics().stream().map(Lineage::topicId).collect(Collectors.toSet());
+        Set<String> unflushed = here.unflushedTopics();
         Map<String, Divergence> bySource = new HashMap<>();
         Lineage.divergences(primary.role().epoch() - 1, ledger).values().forEach(it -> bySource.put(it.sourceId(), it));
         Set<String> compacted = here.compactedTopics();
@@ -269,12 +271,17 @@ Set<String> unflushed = here.unflushedTopics();
             for (TopicPartition partition : partitionsOf(topic).toList()) {
                 long from = partition.partition() < common.size() ? common.get(partition.partition()) : 0;
                 long end = ends.getOrDefault(partition, 0L);
-long unique = Math.min(from, end);
-if (divergence != null && (end < from || unflushed.contains(topic.name()))) {
-unique = remaining.contains(divergence.copyId()) ? commonEnd(partition, unique, other) : 0;
+                long unique = Math.min(from, end);
+                boolean mayHaveLost = end < from || (gap > 0 && unflushed.contains(topic.name()));
+if (divergence == null || !remaining.contains(divergence.copyId())) {
+unique = mayHaveLost ? 0 : unique;
+} else if (unique > 0 && (mayHaveLost || end > from)) {
+unique = commonEnd(partition, unique, other, compacted.contains(topic.name()));
 }
-if (end > unique) { plan.tails().add(new FailbackExport.Range(partition, unique, end)); }
-if (unique == from && end - from <= tailMax) {
+if (end > unique) {
+                    plan.tails().add(new FailbackExport.Range(partition, unique, end));
+                }
+                if (unique == from && end - from <= tailMax) {
                     seals.add(new SealTarget(partition, end > from ? from : from + gap, from + gap));
                 }
             }
@@ -290,23 +297,25 @@ if (unique == from && end - from <= tailMax) {
     }
 
     /**
- * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, this one may have
- * lost copied records, and given their offsets to others. It steps back until it finds a record that both have.
+ * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, or after a restore
+ * of its disks, this one may have given the offsets of copied records to others. The search steps back until it finds
+ * a record that both have. Records that the other cluster has trimmed or compacted prove nothing.
  */
-private long commonEnd(TopicPartition partition, long end, SwitchedCluster other) {
+private long commonEnd(TopicPartition partition, long end, SwitchedCluster other, boolean compacted) {
+long start = other.bounds(partition).start();
 boolean differs = false;
-for (long until = end, step = 1; until > 0; until -= step, step *= 2) {
-Optional<StoredRecord> own = here.firstRecord(partition, until - step, until);
-if (!own.equals(other.firstRecord(partition, until - step, until))) {
-differs = true;
-} else if (own.isPresent()) {
-return differs ? own.get().offset() + 1 : end;
+for (long until = end, step = 1; until > start; until -= step, step *= 2) {
+StoredRecord own = here.firstRecord(partition, Math.max(start, until - step), until).orElse(null);
+if (own != null) {
+Optional<StoredRecord> copy = other.firstRecord(partition, own.offset(), own.offset() + 1);
+if (copy.equals(Optional.of(own))) { return differs ? own.offset() + 1 : end; }
+differs |= copy.isPresent() || !compacted;
 }
 }
 return differs ? 0 : end;
 }
 
-/** Returns where the logs end now, for a dry run. */
+    /** Returns where the logs end now, for a dry run. */
     Map<TopicPartition, Long> currentEnds(Status own) {
         return topicsOf(own).stream()
                 .flatMap(Switchover::partitionsOf)

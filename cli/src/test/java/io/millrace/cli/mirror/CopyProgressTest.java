@@ -1,28 +1,29 @@
 package io.millrace.cli.mirror;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.StandbyAdmin.Status;
-import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
-import io.millrace.protocol.standby.ClusterRole.Kind;
-import io.millrace.protocol.standby.ClusterRole.Peer;
 import org.apache.kafka.common.TopicPartition;
+import org.junit.jupiter.api.Test;
+
 class CopyProgressTest {
     private static final TopicPartition FIRST = new TopicPartition("orders", 0);
     private static final TopicPartition SECOND = new TopicPartition("orders", 1);
 
     private final CopyProgress progress = new CopyProgress(0);
 
-    private static Map<TopicPartition, Long> ends(long first, long second) { return Map.of(FIRST, first, SECOND, second); }
+    private static Map<TopicPartition, Long> ends(long first, long second) {
+        return Map.of(FIRST, first, SECOND, second);
+    }
 
     private CopyProgress.Sample sample(long millis, String topicId, Map<TopicPartition, Long> ends) {
-        return new CopyProgress.Sample(millis, progress.copiedEnds(progress.latest()), Map.of("orders", new SourceCluster.Topic("orders", topicId, 2, Map.of(), Set.of())), ends);
+        return new CopyProgress.Sample(
+                millis,
+                progress.copiedEnds(progress.latest()),
+                Map.of("orders", new SourceCluster.Topic("orders", topicId, 2, Map.of(), Set.of())),
+                ends);
     }
 
     @Test
@@ -54,17 +55,22 @@ class CopyProgressTest {
         progress.add(sample(3_000, "id", ends(6, 6)), ends(3, 3));
         progress.onCopied(ends(6, 3), Set.of(FIRST, SECOND));
 
-        assertThat(FailoverReport.format(Map.of(Mirror.convert(FIRST), 6L, Mirror.convert(SECOND), 3L), Optional.of(progress.report(1, 9_000))))
-                .contains("ends at offset 6; transactions at offsets 3 to 5 may be incomplete\n", "ends at offset 3; offsets 3 to 5 are missing\n", "last 7 s");
+        assertThat(FailoverReport.format(
+                        Map.of(Mirror.convert(FIRST), 6L, Mirror.convert(SECOND), 3L),
+                        Optional.of(progress.report(1, 9_000))))
+                .contains(
+                        "ends at offset 6; transactions at offsets 3 to 5 may be incomplete\n",
+                        "ends at offset 3; offsets 3 to 5 are missing\n",
+                        "last 7 s");
     }
 
     @Test
-void stateWaitsWhileTheEndOfAPartitionIsUnknown() {
-var topic = new SourceCluster.Topic("orders", "id", 2, Map.of(), Set.of(1));
-progress.add(new CopyProgress.Sample(1_000, Map.of(), Map.of("orders", topic), Map.of(FIRST, 1L)), ends(1, 1));
-assertThat(progress.hasRecordsOf(500)).isFalse();
+    void stateWaitsWhileTheEndOfAPartitionIsUnknown() {
+        var topic = new SourceCluster.Topic("orders", "id", 2, Map.of(), Set.of(1));
+        progress.add(new CopyProgress.Sample(1_000, Map.of(), Map.of("orders", topic), Map.of(FIRST, 1L)), ends(1, 1));
+        assertThat(progress.hasRecordsOf(500)).isFalse();
 
-progress.add(sample(2_000, "id", ends(1, 1)), ends(1, 1));
-assertThat(progress.hasRecordsOf(500)).isTrue();
-}
+        progress.add(sample(2_000, "id", ends(1, 1)), ends(1, 1));
+        assertThat(progress.hasRecordsOf(500)).isTrue();
+    }
 }

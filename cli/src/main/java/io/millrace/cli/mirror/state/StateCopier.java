@@ -50,9 +50,9 @@ public final class StateCopier {
     }
 
     /** The value of every entry that this class adds to the ledger. */
-public static final String COPIED = "copied";
+    public static final String COPIED = "copied";
 
-private static final String GROUP_KEY = "group ";
+    private static final String GROUP_KEY = "group ";
 
     private final StandbyAdmin primary;
     private final MillraceClient standby;
