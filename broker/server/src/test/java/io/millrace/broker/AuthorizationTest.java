@@ -141,7 +141,8 @@ class AuthorizationTest {
             entry("DrainBroker", "{'brokerId':9}"),
             entry("UndrainBroker", "{'brokerId':1}"),
             entry("UnregisterBroker", "{'brokerId':9}"),
-            entry("ChangeRole", "{'kind':'STANDBY'}"), entry("UpgradeFeatures", "{'featureLevel':3}"),
+            entry("ChangeRole", "{'kind':'STANDBY'}"),
+            entry("UpgradeFeatures", "{'featureLevel':3}"),
             entry("AddVoter", "{'brokerId':1}"),
             entry("RemoveVoter", "{'brokerId':9}"),
             entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),
@@ -157,7 +158,17 @@ class AuthorizationTest {
             entry("AlterQuota", "{'principal':'User:$U','connections':5}"));
 
     /** The errors of the authorized requests that cannot succeed with one broker and this test's data. */
-    private static final Map<String, String> ERRORS = Map.ofEntries(entry("RestoreTopic", "INVALID_REQUEST"), entry("TransferLeader", "UNKNOWN_BROKER"), entry("DrainBroker", "UNKNOWN_BROKER"), entry("UnregisterBroker", "UNKNOWN_BROKER"), entry("SkipStalledWrite", "INVALID_REQUEST"), entry("WriteState", "INVALID_REQUEST"), entry("RedriveDeadLetter", "INVALID_REQUEST"), entry("RemoveVoter", "UNKNOWN_BROKER"), entry("ChangeRole", "ROLE_CHANGED"), entry("SealPartitions", "INVALID_REQUEST"));
+    private static final Map<String, String> ERRORS = Map.ofEntries(
+            entry("RestoreTopic", "INVALID_REQUEST"),
+            entry("TransferLeader", "UNKNOWN_BROKER"),
+            entry("DrainBroker", "UNKNOWN_BROKER"),
+            entry("UnregisterBroker", "UNKNOWN_BROKER"),
+            entry("SkipStalledWrite", "INVALID_REQUEST"),
+            entry("WriteState", "INVALID_REQUEST"),
+            entry("RedriveDeadLetter", "INVALID_REQUEST"),
+            entry("RemoveVoter", "UNKNOWN_BROKER"),
+            entry("ChangeRole", "ROLE_CHANGED"),
+            entry("SealPartitions", "INVALID_REQUEST"));
 
     private static TestBroker broker;
     private static Map<String, PermissionsTable.Row> table;
@@ -257,7 +268,8 @@ class AuthorizationTest {
             assertThat(reason(alice.send(request, json))).isEqualTo(DENIED);
             assertThat(reason(admin.send(request, json))).isEqualTo(ERRORS.getOrDefault(rpc, ""));
             assertThat(Files.readString(auditFile))
-                    .contains(row.auditAction().orElse("")).doesNotContain("SCRAM-SHA");
+                    .contains(row.auditAction().orElse(""))
+                    .doesNotContain("SCRAM-SHA");
             return;
         }
         if (row.requires().equals("a broker certificate")) {

@@ -339,7 +339,8 @@ public final class AdminApi {
     }
 
     private ControllerClient controllerFor(RequestContext context, String topic, Operation... operations) {
-        access.requireWritable(context, topic); return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
+        access.requireWritable(context, topic);
+        return controllerClient.with(access.grant(context, Resource.topic(topic), operations));
     }
 
     private CompletionStage<AlterTopicResponse> alter(

@@ -111,12 +111,14 @@ public final class AccessControl {
     }
 
     /** Like {@link #requireWritable(RequestContext)}. It also protects the topic on which a failback relies. */
-public void requireWritable(RequestContext caller, String topic) {
-if (topic.equals(ClusterRole.LEDGER_TOPIC) && role.get().version() > 0) { requireSuperUser(caller); }
-requireWritable(caller);
-}
+    public void requireWritable(RequestContext caller, String topic) {
+        if (topic.equals(ClusterRole.LEDGER_TOPIC) && role.get().version() > 0) {
+            requireSuperUser(caller);
+        }
+        requireWritable(caller);
+    }
 
-/**
+    /**
      * Checks that the caller is a super user that holds the current version of the cluster's role, and returns the role.
      *
      * @throws ApiException NOT_AUTHORIZED, ROLE_CHANGED, or BROKER_NOT_READY if this broker does not know the version yet

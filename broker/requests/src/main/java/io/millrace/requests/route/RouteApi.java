@@ -86,7 +86,7 @@ public final class RouteApi {
         Resource target = Resource.topic(request.getTargetTopic());
         access.require(caller, Operation.READ, Resource.topic(request.getSourceTopic()));
         access.require(caller, Operation.WRITE, target);
-access.requireWritable(caller, request.getTargetTopic());
+        access.requireWritable(caller, request.getTargetTopic());
         return access.audited(
                         caller,
                         target,

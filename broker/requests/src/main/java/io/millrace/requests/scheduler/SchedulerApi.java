@@ -336,7 +336,8 @@ public final class SchedulerApi {
 
     private TopicMetadata authorized(RequestContext caller, Operation operation, String topic) {
         access.require(caller, operation, Resource.topic(topic));
-if (operation == Operation.WRITE) { access.requireWritable(caller, topic);
+        if (operation == Operation.WRITE) {
+            access.requireWritable(caller, topic);
         }
         return topics.topic(topic);
     }

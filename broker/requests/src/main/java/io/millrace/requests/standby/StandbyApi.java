@@ -91,7 +91,8 @@ public final class StandbyApi {
             metadata.topics().values().stream()
                     .filter(topic -> !topic.hasInternalName())
                     .forEach(topic -> response.addTopicsBuilder()
-                            .setName(topic.name()).setId(topic.id())
+                            .setName(topic.name())
+                            .setId(topic.id())
                             .setUuid(topic.uuid().toString())
                             .setPartitions(topic.partitionCount()));
         }

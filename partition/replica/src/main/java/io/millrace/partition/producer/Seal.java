@@ -57,11 +57,14 @@ public record Seal(long sequence, long roleVersion, List<Range> discarded) {
     }
 
     /** Returns the end of the discarded range with this offset, or the offset itself. */
-public long skipDiscarded(long offset) {
-return discarded.stream().filter(range -> range.from <= offset).mapToLong(Range::until).reduce(offset, Math::max);
-}
+    public long skipDiscarded(long offset) {
+        return discarded.stream()
+                .filter(range -> range.from <= offset)
+                .mapToLong(Range::until)
+                .reduce(offset, Math::max);
+    }
 
-/** Removes the discarded records of a batch. Markers stay, because they can end an earlier transaction. */
+    /** Removes the discarded records of a batch. Markers stay, because they can end an earlier transaction. */
     public RecordBatch filter(RecordBatch batch) {
         return batch.isControl() || !discards(batch.baseOffset(), batch.nextOffset())
                 ? batch

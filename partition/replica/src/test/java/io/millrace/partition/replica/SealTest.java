@@ -1,6 +1,5 @@
 package io.millrace.partition.replica;
 
-import java.util.OptionalLong;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -20,6 +19,7 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -111,17 +111,17 @@ class SealTest {
     }
 
     @Test
-void aSearchByTimeSkipsDiscardedRecords(@TempDir Path directory) {
-try (ReplicaGroup group = group(directory, 4, 1)) {
-ActorRef<PartitionCommand> leader = group.awaitLeader(0).leaderRef().orElseThrow();
-group.produce(leader, "tail");
-seal(leader, 0, 100);
-group.clusterRoles.put(1, PRIMARY_AGAIN);
-group.produce(leader, "new");
+    void aSearchByTimeSkipsDiscardedRecords(@TempDir Path directory) {
+        try (ReplicaGroup group = group(directory, 4, 1)) {
+            ActorRef<PartitionCommand> leader = group.awaitLeader(0).leaderRef().orElseThrow();
+            group.produce(leader, "tail");
+            seal(leader, 0, 100);
+            group.clusterRoles.put(1, PRIMARY_AGAIN);
+            group.produce(leader, "new");
 
-leader.tell(new PartitionCommand.GetOffsets(1, OptionalLong.of(0), ReadMode.LEADER, replies.getRef()));
-var found = (PartitionReply.Offsets) replies.receiveMessage(RaftFixtures.TIMEOUT);
-assertThat(found.atTimestamp().orElseThrow().offset()).isEqualTo(100);
-}
-}
+            leader.tell(new PartitionCommand.GetOffsets(1, OptionalLong.of(0), ReadMode.LEADER, replies.getRef()));
+            var found = (PartitionReply.Offsets) replies.receiveMessage(RaftFixtures.TIMEOUT);
+            assertThat(found.atTimestamp().orElseThrow().offset()).isEqualTo(100);
+        }
+    }
 }

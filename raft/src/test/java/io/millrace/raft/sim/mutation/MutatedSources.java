@@ -29,10 +29,15 @@ import org.jspecify.annotations.Nullable;
  * patched and compiled in memory, so the shipped code needs no hooks for planting bugs.
  */
 public final class MutatedSources extends ClassLoader {
-    private static final List<String> RELOADED_PACKAGES =
-            List.of("io.millrace.raft.", "io.millrace.partition.", "io.millrace.controller.", "io.millrace.tiering.", "io.millrace.cli.mirror.");
+    private static final List<String> RELOADED_PACKAGES = List.of(
+            "io.millrace.raft.",
+            "io.millrace.partition.",
+            "io.millrace.controller.",
+            "io.millrace.tiering.",
+            "io.millrace.cli.mirror.");
     /** The module directories, from the root of the checkout. */
-    private static final List<String> MODULES = List.of("raft", "partition/replica", "controller", "partition/tiering", "cli");
+    private static final List<String> MODULES =
+            List.of("raft", "partition/replica", "controller", "partition/tiering", "cli");
 
     /** One text replacement in one source file. */
     public record Patch(String className, String original, String replacement) {

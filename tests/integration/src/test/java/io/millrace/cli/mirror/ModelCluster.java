@@ -1,31 +1,25 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.protocol.record.StoredRecord;
-import java.util.ArrayList;
 import io.millrace.cli.support.CliException;
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
+import io.millrace.partition.producer.Seal;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Random;
-import io.millrace.partition.producer.Seal;
 import java.util.Set;
-import io.millrace.cli.mirror.SwitchedCluster;
-import io.millrace.cli.mirror.Switchover;
-import io.millrace.protocol.TopicPartition;
 import java.util.TreeMap;
 import java.util.UUID;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import io.millrace.client.admin.BackupAdmin.LogBounds;
-import io.millrace.client.admin.StandbyAdmin.SealTarget;
-import io.millrace.client.admin.StandbyAdmin.Status;
-import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
-import io.millrace.protocol.standby.ClusterRole.Kind;
-import io.millrace.protocol.standby.ClusterRole.Peer;
 
 /** A cluster in memory, with the real roles and seals. The leader of each write may have any earlier role. */
 final class ModelCluster implements SwitchedCluster {
@@ -37,7 +31,10 @@ final class ModelCluster implements SwitchedCluster {
         Seal seal = Seal.NONE;
         long end;
 
-        ModelTopic(UUID uuid, int createdAt) { this.uuid = uuid; this.createdAt = createdAt; }
+        ModelTopic(UUID uuid, int createdAt) {
+            this.uuid = uuid;
+            this.createdAt = createdAt;
+        }
 
         NavigableMap<Long, Integer> readable() {
             NavigableMap<Long, Integer> records = new TreeMap<>(stored);
@@ -48,16 +45,22 @@ final class ModelCluster implements SwitchedCluster {
 
     static final String UNFLUSHED = "unflushed";
 
-final Map<String, ModelTopic> topics = new TreeMap<>();
+    final Map<String, ModelTopic> topics = new TreeMap<>();
     final Map<String, String> ledger = new TreeMap<>();
     private final List<ClusterRole> roles = new ArrayList<>(List.of(ClusterRole.INITIAL));
     private final String id;
     private final Random random;
     private final Runnable beforeCall;
 
-    ModelCluster(String id, Random random, Runnable beforeCall) { this.id = id; this.random = random; this.beforeCall = beforeCall; }
+    ModelCluster(String id, Random random, Runnable beforeCall) {
+        this.id = id;
+        this.random = random;
+        this.beforeCall = beforeCall;
+    }
 
-    ClusterRole role() { return roles.get(roles.size() - 1); }
+    ClusterRole role() {
+        return roles.get(roles.size() - 1);
+    }
 
     ModelTopic topic(String name) {
         return Optional.ofNullable(topics.get(name)).orElseThrow(() -> new CliException("unknown topic"));
@@ -69,7 +72,8 @@ final Map<String, ModelTopic> topics = new TreeMap<>();
 
     boolean admits(ModelTopic topic, long writerVersion, boolean mayBeStale) {
         boolean isStale = mayBeStale && random.nextBoolean();
-        return topic.seal.admits(isStale ? roles.get(random.nextInt(topic.createdAt, roles.size())) : role(), writerVersion);
+        return topic.seal.admits(
+                isStale ? roles.get(random.nextInt(topic.createdAt, roles.size())) : role(), writerVersion);
     }
 
     private void call(long version) {
@@ -78,12 +82,16 @@ final Map<String, ModelTopic> topics = new TreeMap<>();
     }
 
     @Override
-    public String address() { return id; }
+    public String address() {
+        return id;
+    }
 
     @Override
     public Status describe() {
         beforeCall.run();
-        var listed = topics.keySet().stream().map(name -> new TopicIdentity(name, topic(name).uuid.getMostSignificantBits(), topic(name).uuid, 1)).toList();
+        var listed = topics.keySet().stream()
+                .map(name -> new TopicIdentity(name, topic(name).uuid.getMostSignificantBits(), topic(name).uuid, 1))
+                .toList();
         return new Status(id, role(), Optional.empty(), Duration.ZERO, listed, 0);
     }
 
@@ -110,7 +118,9 @@ final Map<String, ModelTopic> topics = new TreeMap<>();
     }
 
     @Override
-    public Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets) { return seal(version, targets); }
+    public Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets) {
+        return seal(version, targets);
+    }
 
     @Override
     public LogBounds bounds(TopicPartition partition) {
@@ -119,7 +129,9 @@ final Map<String, ModelTopic> topics = new TreeMap<>();
     }
 
     @Override
-    public Set<String> compactedTopics() { return Set.of(); }
+    public Set<String> compactedTopics() {
+        return Set.of();
+    }
 
     @Override
     public Map<String, String> readLedger() {
@@ -140,13 +152,15 @@ final Map<String, ModelTopic> topics = new TreeMap<>();
         topics.remove(name);
     }
 
-    
+    @Override
+    public Set<String> unflushedTopics() {
+        return Set.of(UNFLUSHED);
+    }
 
     @Override
-public Set<String> unflushedTopics() { return Set.of(UNFLUSHED); }
-
-@Override
-public Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until) {
-return topic(partition.topic()).readable().subMap(from, until).entrySet().stream().findFirst().map(it -> new StoredRecord(it.getKey(), it.getValue(), null, null, List.of()));
-}
+    public Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until) {
+        return topic(partition.topic()).readable().subMap(from, until).entrySet().stream()
+                .findFirst()
+                .map(it -> new StoredRecord(it.getKey(), it.getValue(), null, null, List.of()));
+    }
 }

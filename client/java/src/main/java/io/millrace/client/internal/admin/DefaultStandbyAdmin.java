@@ -61,7 +61,8 @@ public final class DefaultStandbyAdmin implements StandbyAdmin {
                         : Optional.empty(),
                 Duration.ofMillis(response.getReportAgeMillis()),
                 response.getTopicsList().stream()
-                        .map(it -> new TopicIdentity(it.getName(), it.getId(), UUID.fromString(it.getUuid()), it.getPartitions()))
+                        .map(it -> new TopicIdentity(
+                                it.getName(), it.getId(), UUID.fromString(it.getUuid()), it.getPartitions()))
                         .toList(),
                 response.getMetadataIndex());
     }

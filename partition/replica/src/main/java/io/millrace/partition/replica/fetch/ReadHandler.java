@@ -120,7 +120,9 @@ public final class ReadHandler {
      * @param highWatermark the high watermark when the search started; later records were not searched, so the client
      *     must still read them
      */
-    private record TimestampFound(GetOffsets get, long fromOffset,
+    private record TimestampFound(
+            GetOffsets get,
+            long fromOffset,
             long highWatermark,
             long lastStableOffset,
             long compactedEnd,
@@ -321,10 +323,12 @@ public final class ReadHandler {
         }
     }
 
-    private void serve(GetOffsets get) { serve(get, 0); }
+    private void serve(GetOffsets get) {
+        serve(get, 0);
+    }
 
-/** @param fromOffset the first offset that a search by time may return */
-private void serve(GetOffsets get, long fromOffset) {
+    /** @param fromOffset the first offset that a search by time may return */
+    private void serve(GetOffsets get, long fromOffset) {
         if ((!replica.isServing() && !replica.isLogStartOffsetKnown())
                 || replica.transactions().isEmpty()) {
             reject(get); // the replica has just started and does not know the commit index yet
@@ -349,7 +353,9 @@ private void serve(GetOffsets get, long fromOffset) {
                                     replica.offsets().commitIndex(),
                                     searchExecutor())
                             .start(highWatermark),
-                    (found, failure) -> new TimestampFound(get, fromOffset,
+                    (found, failure) -> new TimestampFound(
+                            get,
+                            fromOffset,
                             highWatermark,
                             stable,
                             compactedEnd,
@@ -367,8 +373,8 @@ private void serve(GetOffsets get, long fromOffset) {
     private void onTimestampFound(TimestampFound search) {
         searches--;
         GetOffsets get = search.get();
-long from = Math.max(replica.logStartOffset(), search.fromOffset());
-if (search.compactedEnd() != replica.log().compactedEndOffset()
+        long from = Math.max(replica.logStartOffset(), search.fromOffset());
+        if (search.compactedEnd() != replica.log().compactedEndOffset()
                 || search.localStart() != replica.localStartOffset()) {
             serve(get); // records moved to the compacted or remote log during the search
         } else if (search.failure() != null) {
@@ -378,8 +384,8 @@ if (search.compactedEnd() != replica.log().compactedEndOffset()
                     search.localStart(), get.mode().endOffset(search.highWatermark(), search.lastStableOffset()));
             readRemote(
                     get,
-                    (log, manifest) -> log.findTimestamp(
-                            manifest, get.timestampMillis().getAsLong(), from, end),
+                    (log, manifest) ->
+                            log.findTimestamp(manifest, get.timestampMillis().getAsLong(), from, end),
                     older -> completeSearch(search, older.or(search::found)));
         } else {
             completeSearch(search, search.found());
@@ -390,9 +396,10 @@ if (search.compactedEnd() != replica.log().compactedEndOffset()
         GetOffsets get = search.get();
         if (found.filter(at -> at.offset() < replica.logStartOffset()).isPresent()) {
             serve(get); // the record was deleted during the search
-        } else if (found.filter(at -> load.seal().discards(at.offset(), at.offset() + 1)).isPresent()) {
-serve(get, load.seal().skipDiscarded(found.orElseThrow().offset()));
-} else if (found.isEmpty() && !replica.isServing()) {
+        } else if (found.filter(at -> load.seal().discards(at.offset(), at.offset() + 1))
+                .isPresent()) {
+            serve(get, load.seal().skipDiscarded(found.orElseThrow().offset()));
+        } else if (found.isEmpty() && !replica.isServing()) {
             reject(get); // the leader may have a matching record
         } else {
             respond(get, offsets(get, search.highWatermark(), search.lastStableOffset(), found));
