@@ -11,6 +11,8 @@ import org.slf4j.LoggerFactory;
 
 /** A watchdog that bounds the duration of a graceful shutdown, so that the process exits even if a component hangs. */
 final class ShutdownWatchdog {
+    private static final int ACTOR_LINES_MAX = 100;
+
     private final Duration timeout;
     private volatile @Nullable Broker current;
     private volatile boolean betweenRuns;
@@ -78,10 +80,16 @@ final class ShutdownWatchdog {
                     + " ms (millrace.shutdown-timeout); halting now. No acknowledged records are lost";
             Logging.flush();
             // The standard error may be what hangs.
-            CompletableFuture.runAsync(() -> System.err.println(message), task -> new Thread(task).start())
+            CompletableFuture.runAsync(() -> report(message, broker), task -> new Thread(task).start())
                     .completeOnTimeout(null, 1, TimeUnit.SECONDS)
                     .join();
             Runtime.getRuntime().halt(Main.EXIT_REFUSED);
         }
+    }
+
+    /** Lists the remaining actors too, because the log does not show what a shutdown waits for. */
+    private static void report(String message, Broker broker) {
+        System.err.println(message);
+        broker.system().printTree().lines().limit(ACTOR_LINES_MAX).forEach(System.err::println);
     }
 }
