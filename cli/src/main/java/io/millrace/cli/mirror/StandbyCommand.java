@@ -1,12 +1,12 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.client.common.MillraceException;
 import io.millrace.cli.standby.PeerClients;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Peer;
 import java.nio.file.Path;

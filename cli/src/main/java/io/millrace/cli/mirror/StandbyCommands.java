@@ -93,10 +93,13 @@ public final class StandbyCommands extends CommandGroup {
                                 + " and make this cluster the primary\n");
                 return;
             }
-            if (primary.filter(it -> it.describe().role().kind() == Kind.DEMOTED).isPresent()) {
-console.warn(List.of("both clusters are read-only until this command succeeds, or 'millrace standby resume' runs on the old primary"));
-}
-options.cutover = true;
+            if (primary.filter(it -> it.describe().role().kind() == Kind.DEMOTED)
+                    .isPresent()) {
+                console.warn(
+                        List.of(
+                                "both clusters are read-only until this command succeeds, or 'millrace standby resume' runs on the old primary"));
+            }
+            options.cutover = true;
             try (var lease = new CopierLease(
                             here.client().standby(), held, new CopyProgress(StandbySession.nowMillis()), console);
                     var session = new StandbySession(

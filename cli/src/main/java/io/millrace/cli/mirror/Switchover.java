@@ -273,12 +273,12 @@ record Switchover(SwitchedCluster here, String process) {
                 long end = ends.getOrDefault(partition, 0L);
                 long unique = Math.min(from, end);
                 boolean mayHaveLost = end < from || (gap > 0 && unflushed.contains(topic.name()));
-if (divergence == null || !remaining.contains(divergence.copyId())) {
-unique = mayHaveLost ? 0 : unique;
-} else if (unique > 0 && (mayHaveLost || end > from)) {
-unique = commonEnd(partition, unique, other, compacted.contains(topic.name()));
-}
-if (end > unique) {
+                if (divergence == null || !remaining.contains(divergence.copyId())) {
+                    unique = mayHaveLost ? 0 : unique;
+                } else if (unique > 0 && (mayHaveLost || end > from)) {
+                    unique = commonEnd(partition, unique, other, compacted.contains(topic.name()));
+                }
+                if (end > unique) {
                     plan.tails().add(new FailbackExport.Range(partition, unique, end));
                 }
                 if (unique == from && end - from <= tailMax) {
@@ -297,23 +297,26 @@ if (end > unique) {
     }
 
     /**
- * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, or after a restore
- * of its disks, this one may have given the offsets of copied records to others. The search steps back until it finds
- * a record that both have. Records that the other cluster has trimmed or compacted prove nothing.
- */
-private long commonEnd(TopicPartition partition, long end, SwitchedCluster other, boolean compacted) {
-long start = other.bounds(partition).start();
-boolean differs = false;
-for (long until = end, step = 1; until > start; until -= step, step *= 2) {
-StoredRecord own = here.firstRecord(partition, Math.max(start, until - step), until).orElse(null);
-if (own != null) {
-Optional<StoredRecord> copy = other.firstRecord(partition, own.offset(), own.offset() + 1);
-if (copy.equals(Optional.of(own))) { return differs ? own.offset() + 1 : end; }
-differs |= copy.isPresent() || !compacted;
-}
-}
-return differs ? 0 : end;
-}
+     * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, or after a restore
+     * of its disks, this one may have given the offsets of copied records to others. The search steps back until it finds
+     * a record that both have. Records that the other cluster has trimmed or compacted prove nothing.
+     */
+    private long commonEnd(TopicPartition partition, long end, SwitchedCluster other, boolean compacted) {
+        long start = other.bounds(partition).start();
+        boolean differs = false;
+        for (long until = end, step = 1; until > start; until -= step, step *= 2) {
+            StoredRecord own = here.firstRecord(partition, Math.max(start, until - step), until)
+                    .orElse(null);
+            if (own != null) {
+                Optional<StoredRecord> copy = other.firstRecord(partition, own.offset(), own.offset() + 1);
+                if (copy.equals(Optional.of(own))) {
+                    return differs ? own.offset() + 1 : end;
+                }
+                differs |= copy.isPresent() || !compacted;
+            }
+        }
+        return differs ? 0 : end;
+    }
 
     /** Returns where the logs end now, for a dry run. */
     Map<TopicPartition, Long> currentEnds(Status own) {
