@@ -458,7 +458,7 @@ public final class ProcessCluster implements AutoCloseable {
         }
     }
 
-    void killAll() throws InterruptedException {
+    public void killAll() throws InterruptedException {
         for (int id : List.copyOf(brokers.keySet())) {
             Objects.requireNonNull(brokers.get(id)).destroyForcibly();
         }
