@@ -28,7 +28,7 @@ abstract class PairedBench implements Callable<Integer> {
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Option(names = "--home", paramLabel = "DIR", required = true, hidden = true)
-    private Path home;
+    Path home;
 
     @Option(names = "--out", required = true, hidden = true)
     private Path out = Path.of("");
