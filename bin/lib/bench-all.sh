@@ -27,7 +27,7 @@ suite delayed 6 '--seconds 12' '--seconds 1 --messages 1000' delayed
 suite tiered 5 '--megabytes 2000' '--seconds 1 --megabytes 150' tiered
 suite schemas 2 '--seconds 4' '--seconds 1' schemas
 suite delay 3 '--seconds 4' '--seconds 1' delay
-suite standby 6 '--seconds 8' '--seconds 1 --megabytes 20' standby
+suite standby 8 '--seconds 8' '--seconds 1 --megabytes 20' standby
 suite events 2 '' '--rounds 1' scenarios events
 
 usage() {
