@@ -110,19 +110,24 @@ final class StandbyBenchMain extends PairedBench {
         var admin = standby.client().standby();
         long version = Await.untilReturned(admin::describe).role().version();
         Process copier = standby.standby("start", primary.asSource());
-        Await.until("the standby has caught up", () -> {
-            requireNoFailure(copier);
-            return admin.status()
-                    .copier()
-                    .filter(report -> report.roleVersion() > version && report.caughtUp())
-                    .isPresent();
-        }, caughtUp -> caughtUp, COPY_TIMEOUT);
+        Await.until(
+                "the standby has caught up",
+                () -> {
+                    requireNoFailure(copier);
+                    return admin.status()
+                            .copier()
+                            .filter(report -> report.roleVersion() > version && report.caughtUp())
+                            .isPresent();
+                },
+                caughtUp -> caughtUp,
+                COPY_TIMEOUT);
         return copier;
     }
 
     /** The lag runs from the producer's call to a consumer of the standby. */
     private void measureLag(Region primary, Region standby, int warmUpSeconds) {
-        var generator = new LoadGenerator(RECORDS_PER_SECOND, Duration.ofSeconds(warmUpSeconds), Duration.ofSeconds(seconds));
+        var generator =
+                new LoadGenerator(RECORDS_PER_SECOND, Duration.ofSeconds(warmUpSeconds), Duration.ofSeconds(seconds));
         Histogram lagMillis = new Histogram(3);
         try (LoadClient.Sender sender = sender(primary);
                 Consumer consumer = standby.client().newConsumer(ConsumerSettings.DEFAULT)) {
@@ -134,11 +139,12 @@ final class StandbyBenchMain extends PairedBench {
                     () -> consumer.poll(DELAY).isEmpty()
                             && partitions.stream().allMatch(partition -> consumer.position(partition)
                                     .isPresent()));
-            var load =
-                    CompletableFuture.supplyAsync(() -> generator.run(sender));
+            var load = CompletableFuture.supplyAsync(() -> generator.run(sender));
             for (int read = 0; read < (warmUpSeconds + seconds) * RECORDS_PER_SECOND; ) {
-                for (var copy :
-                        Await.until("a record is copied", () -> consumer.poll(Duration.ofSeconds(1)), copies -> !copies.isEmpty())) {
+                for (var copy : Await.until(
+                        "a record is copied",
+                        () -> consumer.poll(Duration.ofSeconds(1)),
+                        copies -> !copies.isEmpty())) {
                     if (read++ >= warmUpSeconds * RECORDS_PER_SECOND) {
                         lagMillis.recordValue(System.currentTimeMillis() - copy.timestampMillis());
                     }

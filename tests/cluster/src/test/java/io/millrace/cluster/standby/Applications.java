@@ -174,7 +174,7 @@ final class Applications {
         return read;
     }
 
-    /** Accepts the queue's messages until it has seen the wanted ones. Adds confirmed acceptances to {@code finished}. */
+    /** Accepts messages until it has seen the wanted ones. Adds confirmed acceptances to {@code finished}. */
     static Set<Order> work(ProcessCluster cluster, Collection<Order> wanted, Set<Order> finished) {
         Map<String, Object> settings = Map.of("bootstrap.servers", cluster.addresses(), "group.id", QUEUE);
         Set<Order> delivered = new HashSet<>();
