@@ -3,7 +3,9 @@ package io.millrace.broker;
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import io.millrace.broker.logging.Logging;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -87,9 +89,11 @@ final class ShutdownWatchdog {
         }
     }
 
-    /** Lists the remaining actors too, because the log does not show what a shutdown waits for. */
+    /** Lists the remaining actors and the threads too, because the log does not show what a shutdown waits for. */
     private static void report(String message, Broker broker) {
         System.err.println(message);
         broker.system().printTree().lines().limit(ACTOR_LINES_MAX).forEach(System.err::println);
+        List.of(ManagementFactory.getThreadMXBean().dumpAllThreads(false, false))
+                .forEach(System.err::print);
     }
 }
