@@ -77,8 +77,10 @@ class StandbyCommandsTest {
     @AfterEach
     void stopCopiers() throws InterruptedException {
         for (Thread copier : copiers) {
-            copier.interrupt();
-            copier.join();
+            while (copier.isAlive()) {
+                copier.interrupt();
+                copier.join(1_000);
+            }
         }
     }
 
@@ -227,6 +229,8 @@ class StandbyCommandsTest {
                 .startsWith("0 ")
                 .contains("the copy ends at offset 2");
         assertThat(send(west, "orders", "new")).isEqualTo(1_002);
+        // One attempt to reach the old primary has only 2 seconds.
+        Await.untilAsserted(() -> assertThat(run(WEST, "failover")).contains("the old primary is read-only"));
         assertThatThrownBy(() -> send(east, "orders", "late")).hasMessageContaining("read-only");
 
         assertThat(run(WEST, "failback")).startsWith("1 ");
