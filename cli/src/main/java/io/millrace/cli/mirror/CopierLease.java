@@ -14,7 +14,9 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** The version of the role that makes this process the copier. A thread reports its progress every second. Thread-safe. */
+/**
+ * The version of the role that makes this process the copier. A thread reports its progress every second. Thread-safe.
+ */
 final class CopierLease implements AutoCloseable {
     final ClusterRole role;
     final CopyProgress progress;
@@ -51,7 +53,9 @@ final class CopierLease implements AutoCloseable {
         return lost;
     }
 
-    /** Runs an activity that is repeated anyway. Its failure, or the problems that it returns, replace its earlier ones. */
+    /**
+     * Runs an activity that is repeated anyway. Its failure, or the problems that it returns, replace its earlier ones.
+     */
     void attempt(String activity, Supplier<List<String>> work) {
         List<String> problems;
         try {

@@ -13,8 +13,8 @@ import java.util.TreeMap;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * How far a standby is behind. The copier samples the primary's end offsets. Once the copies have reached a sample, they
- * have every record that is older. Times are milliseconds of a monotonic clock. Pure, and thread-safe.
+ * How far a standby is behind. The copier samples the primary's end offsets. Once the copies have reached a sample,
+ * they have every record that is older. Times are milliseconds of a monotonic clock. Pure, and thread-safe.
  */
 final class CopyProgress {
     /** With a longer lag, the latest sample is replaced, and the reported lag can be up to twice too high. */

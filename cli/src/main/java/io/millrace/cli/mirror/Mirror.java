@@ -46,7 +46,9 @@ final class Mirror implements AutoCloseable {
     private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(5);
     private static final int VERIFIED_KEYS_MAX = 2_000_000;
 
-    /** What a standby adds. With it, a problem stops only its own topic or partition, which each refresh tries again. */
+    /**
+     * What a standby adds. With it, a problem stops only its own topic or partition, which each refresh tries again.
+     */
     interface Standby {
         /** Returns whether a copy must be deleted, given the source's topics of the latest listing. */
         boolean isObsolete(String topic, String sourceId, Map<String, SourceCluster.Topic> listed);
@@ -246,9 +248,8 @@ final class Mirror implements AutoCloseable {
     private void onDifference(TopicPartition partition, long offset) {
         String problem = partition + " differs from the source at offset " + offset;
         if (standby == null) {
-            throw new CliException(
-                    problem
-                            + ": a client has written to the copy, or the source has lost records. Delete the copy to start again");
+            throw new CliException(problem + ": a client has written to the copy, or the source has "
+                    + "lost records. Delete the copy to start again");
         }
         stopped.put(partition, problem + recopyHint(partition.topic()));
     }
@@ -274,7 +275,9 @@ final class Mirror implements AutoCloseable {
                 .toList();
     }
 
-    /** Deletes the records that the source has deleted. Kafka Streams, for example, relies on that instead of retention. */
+    /**
+     * Deletes the records that the source has deleted. Kafka Streams, for example, relies on that instead of retention.
+     */
     void copyStartOffsets(Map<TopicPartition, Long> starts) {
         inParallel(positions.keySet(), partition -> {
             long start = Math.min(starts.getOrDefault(partition, 0L), positionOf(partition));

@@ -311,7 +311,9 @@ final class SourceCluster implements AutoCloseable {
         return taken;
     }
 
-    /** Returns the record at one offset of each partition, or none for a gap. Call {@link #seek} before the next poll. */
+    /**
+     * Returns the record at one offset of each partition, or none for a gap. Call {@link #seek} before the next poll.
+     */
     Map<TopicPartition, List<StoredRecord>> readAt(Map<TopicPartition, Long> offsets) {
         Map<TopicPartition, List<StoredRecord>> found = new HashMap<>();
         seek(offsets);

@@ -29,8 +29,8 @@ abstract class StandbyCommand extends ClientCommand {
     @Option(
             names = "--from-config",
             paramLabel = "FILE",
-            description =
-                    "Kafka client properties for the other cluster, such as TLS and SASL. A Millrace needs a super user.")
+            description = "Kafka client properties for the other cluster, such as "
+                    + "TLS and SASL. A Millrace needs a super user.")
     private @Nullable Path config;
 
     @Option(
@@ -124,8 +124,8 @@ abstract class StandbyCommand extends ClientCommand {
                         || options.registry != null
                         || !Stream.of(options.topics, options.groups, options.subjects)
                                 .allMatch(it -> it.pattern().equals(".*")))) {
-            throw usageError(
-                    "a standby copies everything from a Millrace; --topics, --groups, --acls and the options of the registry are for a Kafka");
+            throw usageError("a standby copies everything from a Millrace; --topics, --groups, "
+                    + "--acls and the options of the registry are for a Kafka");
         }
         try (SourceCluster source = new SourceCluster(options, timeout())) {
             Peer peer = new Peer(source.clusterId(), from);

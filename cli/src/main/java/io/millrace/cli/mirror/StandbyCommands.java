@@ -52,7 +52,8 @@ public final class StandbyCommands extends CommandGroup {
             description = {
                 "Make this standby the primary, without losing a record.",
                 "",
-                "The primary becomes read-only first, and its open transactions are aborted. For a Kafka, stop its producers, and repeat the options of 'standby start'."
+                "The primary becomes read-only first, and its open transactions are aborted. For a "
+                        + "Kafka, stop its producers, and repeat the options of 'standby start'."
             })
     static final class Promote extends StandbyCommand {
         @Mixin
@@ -73,7 +74,8 @@ public final class StandbyCommands extends CommandGroup {
                 checkClusterId(role.peer().clusterId());
                 Switchover.refuseIf(
                         role.offsetGap() > 0,
-                        "this cluster has left its primary in a failover, which can lose records; see 'millrace standby failover'");
+                        "this cluster has left its primary in a failover, which can "
+                                + "lose records; see 'millrace standby failover'");
                 if (!isDone && !dryRun) {
                     switchover.becomePrimary(role, 0);
                 }
@@ -95,9 +97,8 @@ public final class StandbyCommands extends CommandGroup {
             }
             if (primary.filter(it -> it.describe().role().kind() == Kind.DEMOTED)
                     .isPresent()) {
-                console.warn(
-                        List.of(
-                                "both clusters are read-only until this command succeeds, or 'millrace standby resume' runs on the old primary"));
+                console.warn(List.of("both clusters are read-only until this command succeeds, or "
+                        + "'millrace standby resume' runs on the old primary"));
             }
             options.cutover = true;
             try (var lease = new CopierLease(
@@ -137,8 +138,8 @@ public final class StandbyCommands extends CommandGroup {
                 try {
                     new Switchover(primary, switchover.process()).resume(Optional.of(switchover.here()), false);
                 } catch (CliException | MillraceException failed) {
-                    outcome =
-                            "both clusters may be read-only; repeat this command, or run 'millrace standby resume' on the old primary";
+                    outcome = "both clusters may be read-only; repeat this command, or run "
+                            + "'millrace standby resume' on the old primary";
                 }
                 console.warn(List.of(outcome));
                 throw e;
@@ -159,7 +160,8 @@ public final class StandbyCommands extends CommandGroup {
             description = {
                 "Make this standby the primary, without the old one.",
                 "",
-                "Records that were not copied yet are missing. The old primary accepts writes until this command, a running copier or a failback reaches it."
+                "Records that were not copied yet are missing. The old primary accepts writes "
+                        + "until this command, a running copier or a failback reaches it."
             })
     static final class Failover extends StandbyCommand {
         @Option(
@@ -212,11 +214,10 @@ public final class StandbyCommands extends CommandGroup {
                 try {
                     demoteOldPrimary(switchover, Duration.ofSeconds(2));
                 } catch (RuntimeException e) {
-                    console.warn(
-                            List.of(
-                                    "the old primary may still accept writes: "
-                                            + MirrorCommand.unwrap(e).getMessage()
-                                            + ". Keep clients away from it, and run 'millrace standby failback' there when it returns"));
+                    console.warn(List.of("the old primary may still accept writes: "
+                            + MirrorCommand.unwrap(e).getMessage()
+                            + ". Keep clients away from it, and run 'millrace "
+                            + "standby failback' there when it returns"));
                 }
             }
         }
@@ -229,9 +230,8 @@ public final class StandbyCommands extends CommandGroup {
             try {
                 return switchover.becomePrimary(role, gap);
             } catch (MillraceException e) {
-                console.warn(
-                        List.of(
-                                "the failover is unfinished; repeat it, with --drop-topic for a topic that stays without a leader"));
+                console.warn(List.of("the failover is unfinished; repeat it, with --drop-topic"
+                        + " for a topic that stays without a leader"));
                 throw e;
             }
         }
@@ -256,7 +256,8 @@ public final class StandbyCommands extends CommandGroup {
             description = {
                 "Make this old primary a standby of the cluster that has replaced it.",
                 "",
-                "It exports the records that only this cluster has, and then discards them. Run 'standby start' afterwards."
+                "It exports the records that only this cluster has, and then "
+                        + "discards them. Run 'standby start' afterwards."
             },
             footer = {
                 "",
@@ -309,8 +310,8 @@ public final class StandbyCommands extends CommandGroup {
     static final class Resume extends StandbyCommand {
         @Option(
                 names = "--force",
-                description =
-                        "Do not ask the other cluster, because it is lost. If it has become a primary, both accept writes.")
+                description = "Do not ask the other cluster, because it is lost. If it "
+                        + "has become a primary, both accept writes.")
         private boolean force;
 
         Resume(Console console) {

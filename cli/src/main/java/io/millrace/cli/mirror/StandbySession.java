@@ -40,7 +40,9 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
     private static final int CATCH_UP_ROUNDS_MAX = 10;
     private static final String TOMBSTONE_MILLIS_DEFAULT = "86400000";
 
-    /** Exported state, with the sample before it. {@code importer} takes whether the copies have all earlier records. */
+    /**
+     * Exported state, with the sample before it. {@code importer} takes whether the copies have all earlier records.
+     */
     private record State(
             long millis, Sample before, BiFunction<Map<TopicPartition, Long>, Boolean, List<String>> importer) {}
 

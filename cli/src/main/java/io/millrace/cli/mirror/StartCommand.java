@@ -22,7 +22,9 @@ import picocli.CommandLine.ParameterException;
         description = {
             "Make this cluster a read-only copy of another, and keep it up to date.",
             "",
-            "The cluster must have no topics at first. The copier runs until it is stopped. If a second one starts, the first waits as a spare. The filters, --acls and --schema-registry apply only to a Kafka."
+            "The cluster must have no topics at first. The copier runs until it is "
+                    + "stopped. If a second one starts, the first waits as a spare. The filters,"
+                    + " --acls and --schema-registry apply only to a Kafka."
         },
         footer = {"", "Example:", "  millrace standby start --from east-1:9092 -b west-1:9092"})
 final class StartCommand extends StandbyCommand {

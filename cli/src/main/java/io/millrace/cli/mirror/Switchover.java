@@ -158,7 +158,9 @@ record Switchover(SwitchedCluster here, String process) {
         return ends;
     }
 
-    /** The first step of {@link #becomePrimary}. It deletes topics that cannot be sealed, so a failback exports them. */
+    /**
+     * The first step of {@link #becomePrimary}. It deletes topics that cannot be sealed, so a failback exports them.
+     */
     ClusterRole stopCopying(ClusterRole current, long offsetGap, List<TopicIdentity> dropped) {
         ClusterRole role = current;
         if (role.kind() != Kind.PROMOTING) {
@@ -297,9 +299,9 @@ record Switchover(SwitchedCluster here, String process) {
     }
 
     /**
-     * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, or after a restore
-     * of its disks, this one may have given the offsets of copied records to others. The search steps back until it finds
-     * a record that both have. Records that the other cluster has trimmed or compacted prove nothing.
+     * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, or after a
+     * restore of its disks, this one may have given the offsets of copied records to others. The search steps back
+     * until it finds a record that both have. Records that the other cluster has trimmed or compacted prove nothing.
      */
     private long commonEnd(TopicPartition partition, long end, SwitchedCluster other, boolean compacted) {
         long start = other.bounds(partition).start();

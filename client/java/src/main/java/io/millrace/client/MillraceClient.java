@@ -607,8 +607,8 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Makes this the client of a standby's copier, which may change a read-only cluster. It needs a super user. Once
-         * the role has changed again, all its gRPC calls fail with {@link ErrorCode#ROLE_CHANGED}.
+         * Makes this the client of a standby's copier, which may change a read-only cluster. It needs a super user.
+         * Once the role has changed again, all its gRPC calls fail with {@link ErrorCode#ROLE_CHANGED}.
          *
          * @param version the version of the role that the copier has made, or 0 for an ordinary client
          * @return this builder

@@ -72,7 +72,9 @@ public interface CoordinatorStateMachine<C, R, P> {
         return false;
     }
 
-    /** Returns the role version of the latest stored demotion. A leader with older metadata must not act as a primary. */
+    /**
+     * Returns the role version of the latest stored demotion. A leader with older metadata must not act as a primary.
+     */
     default long sealedVersion() {
         return 0;
     }

@@ -104,7 +104,8 @@ public sealed interface ClusterError extends ApiError {
             return error(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.ROLE_CHANGED,
-                            "another copier or command has changed the role of the cluster; check 'millrace standby status'")
+                            "another copier or command has changed the role of the "
+                                    + "cluster; check 'millrace standby status'")
                     .with("role_version", version);
         }
     }

@@ -119,9 +119,11 @@ public final class AccessControl {
     }
 
     /**
-     * Checks that the caller is a super user that holds the current version of the cluster's role, and returns the role.
+     * Checks that the caller is a super user that holds the current version of the cluster's role, and returns the
+     * role.
      *
-     * @throws ApiException NOT_AUTHORIZED, ROLE_CHANGED, or BROKER_NOT_READY if this broker does not know the version yet
+     * @throws ApiException NOT_AUTHORIZED, ROLE_CHANGED, or BROKER_NOT_READY if this broker does not know the version
+     *     yet
      */
     public ClusterRole requireRoleVersion(RequestContext caller, long version) {
         requireSuperUser(caller);

@@ -436,7 +436,10 @@ public final class SecurityApi {
                 .addAllCredentials(credentials.toList());
     }
 
-    /** Returns the quotas. With security, it adds one entry with all ACLs, the users and the revocations. Requires a super user. */
+    /**
+     * Returns the quotas. With security, it adds one entry with all ACLs, the users and the revocations. Requires a
+     * super user.
+     */
     public CompletionStage<StateItem> exportAll(RequestContext context) {
         return access.asSuperUser(context, "export-users", Map.of(), () -> {
             SecurityMetadata all = metadata.get();

@@ -86,8 +86,8 @@ public final class StateCopier {
     }
 
     /**
-     * Imports what must not wait for the records, directly after an export. That includes the positions that the standby
-     * lacks, because a group without one would start at the latest offset.
+     * Imports what must not wait for the records, directly after an export. That includes the positions that the
+     * standby lacks, because a group without one would start at the latest offset.
      */
     public List<String> importEarly(Snapshot snapshot, Map<TopicPartition, Long> copiedEnds) {
         List<String> problems = new ArrayList<>();

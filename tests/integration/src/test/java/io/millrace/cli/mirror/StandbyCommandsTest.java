@@ -32,7 +32,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the standby commands on two embedded clusters. {@code StandbyClusterTest} uses processes and Kafka's clients. */
+/**
+ * Tests the standby commands on two embedded clusters. {@code StandbyClusterTest} uses processes and Kafka's clients.
+ */
 @Tag("slow")
 @Timeout(300)
 class StandbyCommandsTest {

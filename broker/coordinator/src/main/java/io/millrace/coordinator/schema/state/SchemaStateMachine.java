@@ -409,8 +409,8 @@ public final class SchemaStateMachine
     }
 
     /**
-     * Skips the ids that the previous primary may have issued. Successive epochs use odd and even blocks, so they differ
-     * even if nothing was copied between two switches.
+     * Skips the ids that the previous primary may have issued. Successive epochs use odd and even blocks, so they
+     * differ even if nothing was copied between two switches.
      */
     private static long lastIdBefore(long epoch, long lastId) {
         long block = Math.max(epoch, (lastId + IDS_PER_RECOVERY / 2) / IDS_PER_RECOVERY + 1);
