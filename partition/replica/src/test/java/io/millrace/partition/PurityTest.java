@@ -14,6 +14,7 @@ import com.tngtech.archunit.lang.ArchRule;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.protocol.standby.ClusterRole;
 
 /** The dependency rules of this module. */
 @AnalyzeClasses(packages = "io.millrace.partition", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -39,6 +40,7 @@ class PurityTest {
                     .or(resideInAnyPackage("io.millrace.raft.model"))
                     .or(equivalentTo(TransactionMarker.class))
                     .or(equivalentTo(Bytes.class))
+                    .or(equivalentTo(ClusterRole.class))
                     .or(equivalentTo(Idempotence.class)));
 
     @ArchTest

@@ -1,7 +1,5 @@
 package io.millrace.partition.producer;
 
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,13 +60,6 @@ public record Seal(long sequence, long roleVersion, List<Range> discarded) {
                 .filter(range -> range.from <= offset)
                 .mapToLong(Range::until)
                 .reduce(offset, Math::max);
-    }
-
-    /** Removes the discarded records of a batch. Markers stay, because they can end an earlier transaction. */
-    public RecordBatch filter(RecordBatch batch) {
-        return batch.isControl() || !discards(batch.baseOffset(), batch.nextOffset())
-                ? batch
-                : RecordBatchFilter.retain(batch, record -> !discards(record.offset(), record.offset() + 1));
     }
 
     int sizeInBytes() {

@@ -210,6 +210,7 @@ public final class LogCleaner {
 
     private boolean visit(Frame frame, FrameVisitor visitor) throws IOException {
         control.onProgress(frame.batch().sizeInBytes());
-        return visitor.visit(new Frame(plan.seal().filter(frame.batch()), frame.tombstoneMillis()));
+        return visitor.visit(
+                new Frame(CommittedBatches.withoutDiscarded(frame.batch(), plan.seal()), frame.tombstoneMillis()));
     }
 }

@@ -69,8 +69,17 @@ public final class CommittedBatches {
     /** Removes the discarded records from batches in memory. Empty batches stay, so that a consumer advances. */
     public static LogSlice withoutDiscarded(LogSlice slice, Seal seal) {
         return hasDiscarded(slice, seal)
-                ? join(slice.batches().stream().map(seal::filter).toList())
+                ? join(slice.batches().stream()
+                        .map(batch -> withoutDiscarded(batch, seal))
+                        .toList())
                 : slice;
+    }
+
+    /** Removes the discarded records of a batch. Markers stay, because they can end an earlier transaction. */
+    public static RecordBatch withoutDiscarded(RecordBatch batch, Seal seal) {
+        return batch.isControl() || !seal.discards(batch.baseOffset(), batch.nextOffset())
+                ? batch
+                : RecordBatchFilter.retain(batch, record -> !seal.discards(record.offset(), record.offset() + 1));
     }
 
     private static LogSlice join(List<RecordBatch> kept) {
