@@ -34,6 +34,7 @@ class PurityTest {
                     "io.millrace.protocol",
                     "io.millrace.protocol.record", // compression types
                     "io.millrace.protocol.security",
+                    "io.millrace.protocol.standby",
                     // Without subpackages, which excludes java.util.concurrent.
                     "java.lang",
                     "java.util",
