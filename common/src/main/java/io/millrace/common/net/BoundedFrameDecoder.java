@@ -22,8 +22,9 @@ import org.jspecify.annotations.Nullable;
  * ByteBuffer}, without the prefix. The receiver may keep the buffer.
  *
  * <p>A declared length allocates nothing. The buffer of a partly received frame grows with the bytes that arrive, and
- * is charged to a {@link ReceiveMemoryPool}. If a frame is too large, late or evicted, the decoder fires a {@link
- * FrameRejectedException} and closes the connection. No frames are delivered after the connection is closed.
+ * is charged to a {@link ReceiveMemoryPool}. The decoder stops reading while a large frame waits for its admission to
+ * that pool. If a frame is too large, late or evicted, the decoder fires a {@link FrameRejectedException} and closes the
+ * connection. No frames are delivered after the connection is closed.
  *
  * <p>Confined to the event loop of its channel.
  */
@@ -33,12 +34,6 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
 
     /** The largest ratio of buffer size to bytes received. A higher value copies less, but is cheaper to abuse. */
     private static final int GROWTH_FACTOR = 4;
-
-    /** A large frame keeps its turn while it arrives fast enough to be complete within this many seconds. */
-    private static final int TURN_SECONDS = 10;
-
-    /** A turn is timed in ticks, so that a pause of this process counts as one tick, and not against the sender. */
-    private static final int TICKS_PER_SECOND = 10;
 
     private static final int CREDIT_BYTES_MAX = 512 << 10;
 
@@ -66,22 +61,20 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     private final OversizePolicy oversizePolicy;
 
     private @Nullable ChannelHandlerContext context;
+    private @Nullable ReadControl reads;
     private ReceiveMemoryPool.@Nullable Account account;
     private @Nullable Supplier<?> holder;
     private @Nullable Future<?> timer;
     private boolean stopped;
     private boolean paused;
+    /** False while the decoder is paused or its frame waits for admission. The frame's clock stops for that time. */
+    private boolean reading = true;
+
     private long pausedAtNanos;
     /** The bytes that were read but not decoded because of a pause. A copy, so that no pooled buffer is held. */
     private @Nullable ByteBuf backlog;
 
     private boolean decodingBacklog;
-
-    private int largeFrameBytes = Integer.MAX_VALUE;
-    /** It outlasts its frame while the decoder is paused, so that large frames do not pile up in the next handler. */
-    private LargeFrameQueue.@Nullable Turn turn;
-
-    private boolean awaitingTurn;
 
     // The current frame
     private int lengthBytesRead;
@@ -99,7 +92,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     /**
      * Creates a decoder for one connection.
      *
-     * @param timeout the time from the first to the last byte of a frame, not counting pauses
+     * @param timeout the time from the first to the last byte of a frame, not counting pauses and waits
      * @param frameBytesMax the size limit, evaluated for each frame after the previous one has been handled
      */
     public BoundedFrameDecoder(
@@ -117,8 +110,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     public void pause() {
         if (!paused) {
             paused = true;
-            pausedAtNanos = nowNanos();
-            context().channel().config().setAutoRead(false);
+            updateReading();
         }
     }
 
@@ -126,12 +118,27 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     public void resume() {
         if (paused) {
             paused = false;
+            releasePlaceIfDelivered();
+            decodeBacklog();
+            updateReading();
+        }
+    }
+
+    private void updateReading() {
+        boolean waiting = account != null && account.isWaiting();
+        ReadControl control = Objects.requireNonNull(reads);
+        control.setWaiting(waiting);
+        if (reading == (!paused && !waiting)) {
+            return;
+        }
+        reading = !reading;
+        if (reading) {
             deadlineNanos += nowNanos() - pausedAtNanos;
             scheduleTimer();
-            context().channel().config().setAutoRead(!awaitingTurn);
-            endTurnIfDelivered();
-            decodeBacklog();
+        } else {
+            pausedAtNanos = nowNanos();
         }
+        control.setReading(reading);
     }
 
     /** Returns whether a frame has been partly received. */
@@ -142,6 +149,17 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         context = ctx;
+        reads = ReadControl.install(ctx.channel(), pool, this::admittedBytes, this::onProgress);
+    }
+
+    private int admittedBytes() {
+        return account != null && account.isAdmitted() ? length - bodyBytesRead : 0;
+    }
+
+    private void onProgress(int bytes) {
+        if (account != null) {
+            account.onProgress(bytes);
+        }
     }
 
     @Override
@@ -204,12 +222,13 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         while (in.isReadable() && !paused && !stopped && ctx.channel().isOpen()) {
             if ((lengthBytesRead == Integer.BYTES || readLength(in)) && readBody(in)) {
                 ctx.fireChannelRead(takeFrame());
-                endTurnIfDelivered();
+                releasePlaceIfDelivered();
             }
         }
+        updateReading();
         if (hasPartialFrame() && !hasDeadline) {
             hasDeadline = true;
-            deadlineNanos = (paused ? pausedAtNanos : nowNanos()) + timeout.toNanos();
+            deadlineNanos = (reading ? nowNanos() : pausedAtNanos) + timeout.toNanos();
             scheduleTimer();
         }
     }
@@ -240,13 +259,8 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         int retained = Math.max(0, Math.min(arrived, retainedMax - bodyBytesRead));
         boolean isComplete = bodyBytesRead + arrived == length;
         if (retained > 0) {
-            if (bodyBytesRead == 0 && retainedMax > largeFrameBytes) {
-                awaitTurn();
-            }
             int needed = bodyBytesRead + retained;
-            long capacity = (long) needed * (awaitingTurn && bodyBytesRead == 0 ? 1 : GROWTH_FACTOR);
-            capacity = Math.max(capacity, (long) earlierFrameBytes * GROWTH_FACTOR);
-            if (needed > body.length && !grow((int) Math.min(retainedMax, capacity), isComplete)) {
+            if (needed > body.length && !grow(needed, retainedMax, isComplete)) {
                 return false;
             }
             in.readBytes(body, bodyBytesRead, retained);
@@ -257,8 +271,11 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns false if the connection was evicted. A frame that is about to be delivered is not charged. */
-    private boolean grow(int capacity, boolean isComplete) {
+    private boolean grow(int needed, int retainedMax, boolean isComplete) {
+        int capacity = needed;
         if (!isComplete) {
+            long wanted = (long) Math.max(needed, earlierFrameBytes) * GROWTH_FACTOR;
+            capacity = (int) Math.min(wanted, account().requestBuffer(retainedMax, needed));
             if (!account().charge(capacity - chargedBytes)) {
                 onEvicted();
                 return false;
@@ -301,14 +318,14 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
 
     /** One timer serves consecutive frames, so a busy connection does not schedule a task for each of them. */
     private void scheduleTimer() {
-        if (timer == null && hasDeadline && !paused) {
+        if (timer == null && hasDeadline && reading) {
             timer = context().executor().schedule(this::onTimer, deadlineNanos - nowNanos(), TimeUnit.NANOSECONDS);
         }
     }
 
     private void onTimer() {
         timer = null;
-        if (hasDeadline && !paused && nowNanos() - deadlineNanos >= 0) {
+        if (hasDeadline && reading && nowNanos() - deadlineNanos >= 0) {
             reject(
                     Reason.TIMED_OUT,
                     "Frame is incomplete after " + timeout.toMillis() + " ms (receive-timeout): received "
@@ -321,7 +338,8 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     private void onEvicted() {
         reject(
                 Reason.EVICTED,
-                "Incomplete frames exceed " + pool.bytesMax() + " bytes (receive-memory), and this one is the oldest");
+                "Incomplete frames exceed " + pool.bytesMax()
+                        + " bytes (receive-memory), and this one has stalled or is the oldest");
     }
 
     private void reject(Reason reason, String message) {
@@ -334,7 +352,6 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
 
     private void stop() {
         stopped = true;
-        endTurn();
         backlog = null;
         resetFrame();
         if (account != null) {
@@ -350,52 +367,11 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         holder = memoryHolder;
     }
 
-    /** Makes larger frames wait in the pool's {@link LargeFrameQueue}. The wait counts towards their timeout. */
-    public void takeTurnsAbove(int frameBytes) {
-        largeFrameBytes = frameBytes;
-    }
-
-    private void awaitTurn() {
-        setAwaitingTurn(true);
-        turn = pool.largeFrames.add(
-                holder == null ? this : holder.get(),
-                length,
-                started -> EventLoops.submit(context().channel().eventLoop(), () -> checkTurn(started, 0)));
-    }
-
-    /** A slow frame continues without its turn, so that a stalled sender delays the others by about a second. */
-    private void checkTurn(LargeFrameQueue.Turn started, int ticks) {
-        if (!started.equals(turn)) {
-            return;
+    /** A place outlasts its frame while the decoder is paused, so that large frames do not pile up in the next handler. */
+    private void releasePlaceIfDelivered() {
+        if (account != null && !paused && !hasPartialFrame()) {
+            account.onFrameCompleted();
         }
-        setAwaitingTurn(false);
-        if (ticks % TICKS_PER_SECOND == 0
-                && bodyBytesRead <= (long) length * (ticks / TICKS_PER_SECOND) / TURN_SECONDS) {
-            endTurn();
-        } else {
-            var unused = context()
-                    .executor()
-                    .schedule(() -> checkTurn(started, ticks + 1), 1_000 / TICKS_PER_SECOND, TimeUnit.MILLISECONDS);
-        }
-    }
-
-    private void endTurnIfDelivered() {
-        if (!paused && !hasPartialFrame()) {
-            endTurn();
-        }
-    }
-
-    private void endTurn() {
-        if (turn != null) {
-            pool.largeFrames.remove(turn);
-            turn = null;
-            setAwaitingTurn(false);
-        }
-    }
-
-    private void setAwaitingTurn(boolean awaiting) {
-        awaitingTurn = awaiting;
-        context().channel().config().setAutoRead(!awaiting && !paused);
     }
 
     private ReceiveMemoryPool.Account account() {
@@ -405,8 +381,11 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
                     ? remote.getAddress()
                     : InetAddress.getLoopbackAddress();
             // Evict at once if possible: one pass of the event loop can read from thousands of connections.
-            account = pool.open(
-                    holder != null ? holder : () -> peer, () -> EventLoops.run(ctx.executor(), this::onEvicted));
+            account = pool.openForFrames(
+                    holder != null ? holder : () -> peer,
+                    new ReceiveMemoryPool.Sender(),
+                    () -> EventLoops.run(ctx.executor(), this::onEvicted),
+                    () -> EventLoops.submit(ctx.executor(), this::updateReading));
         }
         return account;
     }

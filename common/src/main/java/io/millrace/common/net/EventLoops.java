@@ -2,7 +2,6 @@ package io.millrace.common.net;
 
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
-import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
@@ -54,7 +53,7 @@ public final class EventLoops {
                 .config()
                 .setAllocator(ALLOCATOR)
                 .setRecvByteBufAllocator(
-                        new AdaptiveRecvByteBufAllocator(READ_BYTES_MIN, READ_BYTES_INITIAL, READ_BYTES_MAX)
+                        new ReadControl.LimitedAllocator(READ_BYTES_MIN, READ_BYTES_INITIAL, READ_BYTES_MAX)
                                 .maxMessagesPerRead(CONSECUTIVE_READS_MAX));
         connection.config().setOption(ChannelOption.TCP_NODELAY, true);
         connection.config().setOption(ChannelOption.SO_KEEPALIVE, true);

@@ -1,6 +1,7 @@
 package io.millrace.common.net;
 
 import java.net.InetAddress;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -9,30 +10,59 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The memory limit for the partly received frames of one port.
  *
- * <p>A full pool does not reject the newcomer, because stalled connections could then block all others. It evicts
- * accounts of the principal or address that holds the most memory, starting with the one that has waited longest for
- * the end of a frame. The frames of a well-behaved sender complete quickly, so it is served even if it shares its
- * address with an attacker.
+ * <p>Large frames are admitted by {@link FrameAdmission}, for up to half of the pool. The owner of a frame that is not
+ * admitted stops reading, so overload slows the senders down. The other half is for the first bytes of frames, for
+ * stalled frames, and for the other buffers of connections.
+ *
+ * <p>Only bytes that have arrived are charged. If they exceed the limit, the pool does not reject the newcomer, because
+ * stalled connections could then block all others. It evicts accounts of the principal or address that holds the most
+ * memory outside of admitted frames: first its stalled frames, and then its oldest accounts.
  *
  * <p>Thread-safe.
  */
 public final class ReceiveMemoryPool {
+    /** The interval at which the owner of a waiting frame must call {@link #tick}. */
+    public static final Duration TICK = Duration.ofSeconds(1).dividedBy(FrameAdmission.TICKS_PER_SECOND);
+
+    /** The bytes of a frame that need no admission. Small requests never wait, and a declared length takes no place. */
+    static final int UNADMITTED_BYTES_MAX = 8 << 10;
+
+    /** The holder of all admitted frames. */
+    private static final Object ADMITTED = new Object();
+
+    /**
+     * The history of one connection. Connections that have completed a large frame wait in a group of their own, so
+     * that new connections from the same address, which may never complete theirs, cannot delay them.
+     */
+    public static final class Sender {
+        private boolean completesFrames;
+    }
+
+    private record SenderGroup(Object holder, boolean completesFrames) {}
+
     /** The accounts of one principal or address that hold memory, oldest first. */
     private static final class Holders {
         final Set<Account> accounts = new LinkedHashSet<>();
+        final Set<Account> stalled = new LinkedHashSet<>();
         long bytes;
     }
 
-    final LargeFrameQueue largeFrames;
+    private final FrameAdmission admission;
     private final long bytesMax;
     private final Map<Object, Holders> groups = new HashMap<>();
-    private long usedBytes;
+    /** Changed only under the lock. */
+    private final AtomicLong usedBytes = new AtomicLong();
+
+    private long evictions;
+    private long lastTickNanos;
+    private volatile int waitingFrames;
 
     /** Creates a pool. It must be at least as large as the largest frame, or that frame can never be received. */
     public ReceiveMemoryPool(long bytesMax) {
@@ -40,7 +70,7 @@ public final class ReceiveMemoryPool {
             throw new IllegalArgumentException("Receive memory must be positive: " + bytesMax + " bytes");
         }
         this.bytesMax = bytesMax;
-        this.largeFrames = new LargeFrameQueue(bytesMax / 4 * 3);
+        this.admission = new FrameAdmission(bytesMax / 2);
     }
 
     /**
@@ -55,12 +85,48 @@ public final class ReceiveMemoryPool {
 
     /** Opens an account whose holder can change. Each charge and release reads the holder, under the pool's lock. */
     public Account open(Supplier<?> holder, Runnable onEvicted) {
-        return new Account(holder, onEvicted);
+        return new Account(holder, onEvicted, new Sender(), () -> {});
+    }
+
+    /**
+     * Opens an account for one frame at a time, whose buffer grows as {@link Account#requestBuffer} allows.
+     *
+     * @param onAdmitted called when a wait ends; it runs with the pool's lock held, so it may only schedule a task
+     */
+    public Account openForFrames(Supplier<?> holder, Sender sender, Runnable onEvicted, Runnable onAdmitted) {
+        return new Account(holder, onEvicted, sender, onAdmitted);
+    }
+
+    /**
+     * Looks for stalled frames, at most once in each {@link #TICK}. A pause of this process counts as one tick, and
+     * therefore not against the senders.
+     */
+    public synchronized void tick(long nowNanos) {
+        if (waitingFrames > 0 && Math.abs(nowNanos - lastTickNanos) >= TICK.toNanos()) {
+            lastTickNanos = nowNanos;
+            admission.tick();
+            waitingFrames = admission.waitingCount();
+        }
+    }
+
+    /** Returns the number of frames that wait for their admission. It takes no lock. */
+    public int waitingFrames() {
+        return waitingFrames;
+    }
+
+    /** Returns whether connections should keep their buffers small. It takes no lock. */
+    public boolean isScarce() {
+        return waitingFrames > 0 || bytes() > bytesMax / 2;
+    }
+
+    /** Returns the number of accounts that have been evicted. */
+    public synchronized long evictions() {
+        return evictions;
     }
 
     /** Returns the bytes that all accounts hold. */
-    public synchronized long bytes() {
-        return usedBytes;
+    public long bytes() {
+        return usedBytes.get();
     }
 
     public long bytesMax() {
@@ -68,8 +134,12 @@ public final class ReceiveMemoryPool {
     }
 
     private Account nextVictim() {
-        Holders largest = Collections.max(groups.values(), Comparator.comparingLong(each -> each.bytes));
-        return largest.accounts.iterator().next();
+        Holders admitted = groups.get(ADMITTED);
+        Holders largest = Collections.max(
+                groups.values(), Comparator.comparingLong(each -> each.equals(admitted) ? 0 : each.bytes));
+        return (largest.stalled.isEmpty() ? largest.accounts : largest.stalled)
+                .iterator()
+                .next();
     }
 
     /** The memory that one connection or stream holds. */
@@ -80,9 +150,92 @@ public final class ReceiveMemoryPool {
         private long heldBytes;
         private boolean closed;
 
-        private Account(Supplier<?> holder, Runnable onEvicted) {
+        private final Sender sender;
+        private final Runnable onAdmitted;
+        private volatile FrameAdmission.@Nullable Frame frame;
+        private volatile boolean waiting;
+
+        private Account(Supplier<?> holder, Runnable onEvicted, Sender sender, Runnable onAdmitted) {
             this.holder = holder;
             this.onEvicted = onEvicted;
+            this.sender = sender;
+            this.onAdmitted = onAdmitted;
+        }
+
+        /**
+         * Asks for a larger buffer for an incomplete frame. Afterwards, the caller must {@link #charge} what it
+         * allocates, and must not read while the account {@link #isWaiting}.
+         *
+         * @return the largest allowed size, which always holds the bytes received
+         */
+        public int requestBuffer(int length, int receivedBytes) {
+            if (receivedBytes <= UNADMITTED_BYTES_MAX) {
+                return Math.min(length, UNADMITTED_BYTES_MAX);
+            }
+            synchronized (ReceiveMemoryPool.this) {
+                if (!closed && (frame == null || is(FrameAdmission.State.STALLED))) {
+                    var asking = new FrameAdmission.Frame(
+                            new SenderGroup(holder.get(), sender.completesFrames), length, this::onFrameChanged);
+                    frame = asking;
+                    admission.add(asking);
+                    waiting = is(FrameAdmission.State.WAITING);
+                    waitingFrames = admission.waitingCount();
+                }
+                // Bytes in flight can still arrive in tiny pieces. The margin avoids a copy for each of them.
+                return is(FrameAdmission.State.ADMITTED) ? length : (int) Math.min(length, receivedBytes * 9L / 8);
+            }
+        }
+
+        public boolean isWaiting() {
+            return waiting;
+        }
+
+        public boolean isAdmitted() {
+            return is(FrameAdmission.State.ADMITTED);
+        }
+
+        /** Records bytes from the sender, which show that it has not stalled. It takes no lock. */
+        public void onProgress(int bytes) {
+            FrameAdmission.Frame current = frame;
+            if (current != null) {
+                current.onProgress(bytes);
+            }
+        }
+
+        /** Gives the place of a complete frame, if it has one, to the next frames. */
+        public void onFrameCompleted() {
+            if (frame != null) {
+                synchronized (ReceiveMemoryPool.this) {
+                    sender.completesFrames = true;
+                    removeFrame();
+                    release(0);
+                }
+            }
+        }
+
+        private void removeFrame() {
+            FrameAdmission.Frame current = frame;
+            if (current != null) {
+                frame = null;
+                waiting = false;
+                admission.remove(current);
+                waitingFrames = admission.waitingCount();
+            }
+        }
+
+        private void onFrameChanged() {
+            add(0); // moves the bytes to or from the admitted frames
+            if (is(FrameAdmission.State.STALLED)) {
+                sender.completesFrames = false;
+            } else if (waiting) {
+                waiting = false;
+                onAdmitted.run();
+            }
+        }
+
+        private boolean is(FrameAdmission.State state) {
+            FrameAdmission.Frame current = frame;
+            return current != null && current.state() == state;
         }
 
         /**
@@ -99,10 +252,11 @@ public final class ReceiveMemoryPool {
                     return false;
                 }
                 add(bytes);
-                while (usedBytes > bytesMax) {
+                while (bytes() > bytesMax) {
                     Account victim = heldBytes > bytesMax ? this : nextVictim();
                     victim.close();
                     evicted.add(victim);
+                    evictions++;
                 }
                 isCharged = !closed;
             }
@@ -125,12 +279,13 @@ public final class ReceiveMemoryPool {
             synchronized (ReceiveMemoryPool.this) {
                 closed = true;
                 releaseAll();
+                removeFrame();
             }
         }
 
         private void add(long addedBytes) {
             long bytes = addedBytes;
-            Object current = holder.get();
+            Object current = isAdmitted() ? ADMITTED : holder.get();
             if (!current.equals(chargedHolder)) {
                 bytes += heldBytes;
                 releaseAll();
@@ -139,17 +294,21 @@ public final class ReceiveMemoryPool {
             if (bytes > 0) {
                 Holders holders = groups.computeIfAbsent(current, key -> new Holders());
                 holders.accounts.add(this);
+                if (is(FrameAdmission.State.STALLED)) {
+                    holders.stalled.add(this);
+                }
                 holders.bytes += bytes;
                 heldBytes += bytes;
-                usedBytes += bytes;
+                usedBytes.addAndGet(bytes);
             }
         }
 
         private void releaseAll() {
             Holders holders = groups.get(chargedHolder);
             if (holders != null && holders.accounts.remove(this)) {
+                holders.stalled.remove(this);
                 holders.bytes -= heldBytes;
-                usedBytes -= heldBytes;
+                usedBytes.addAndGet(-heldBytes);
                 heldBytes = 0;
                 if (holders.accounts.isEmpty()) {
                     groups.remove(chargedHolder);

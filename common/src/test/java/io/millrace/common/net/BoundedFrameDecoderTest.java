@@ -14,7 +14,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class BoundedFrameDecoderTest {
@@ -138,56 +137,5 @@ class BoundedFrameDecoderTest {
         connection.start(3, 3);
         assertThat(connection.channel.inboundMessages())
                 .containsExactly(new OversizedFrame(ByteBuffer.allocate(16), 5_000), ByteBuffer.allocate(3));
-    }
-
-    private Connection large(String holder) {
-        Connection connection = new Connection();
-        connection.decoder.chargeTo(() -> holder);
-        connection.decoder.takeTurnsAbove(500);
-        return connection.start(1_000, 1);
-    }
-
-    private static List<Connection> reading(Connection... connections) {
-        Stream.of(connections).forEach(connection -> connection.elapse(0));
-        return Stream.of(connections)
-                .filter(it -> it.channel.config().isAutoRead())
-                .toList();
-    }
-
-    @Test
-    void largeFramesTakeTurnsByHolderAndDoNotDelaySmallOnes() {
-        Connection first = large("a");
-        Connection second = large("a");
-        Connection third = large("a");
-        Connection other = large("b");
-        Connection small = new Connection().start(500, 1);
-        assertThat(reading(first, second, third, other, small)).containsExactly(first, small);
-
-        first.more(999);
-        assertThat(reading(second, third, other)).containsExactly(second);
-        var unused = second.channel.close();
-        assertThat(reading(third, other)).containsExactly(other);
-    }
-
-    @Test
-    void stalledLargeFrameLosesItsTurnButCanFinish() {
-        Connection stalled = large("a");
-        Connection next = large("a");
-        stalled.more(150);
-        stalled.elapse(1);
-        assertThat(reading(next)).isEmpty();
-
-        stalled.elapse(1);
-        assertThat(reading(stalled, next)).hasSize(2);
-        stalled.more(849);
-        assertThat(stalled.channel.inboundMessages()).hasSize(1);
-    }
-
-    @Test
-    void pauseOfTheBrokerDoesNotCostALargeFrameItsTurn() {
-        Connection first = large("a");
-        Connection next = large("a");
-        first.channel.advanceTimeBy(2, TimeUnit.SECONDS);
-        assertThat(reading(first, next)).containsExactly(first);
     }
 }

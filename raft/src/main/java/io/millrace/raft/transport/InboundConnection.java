@@ -3,6 +3,7 @@ package io.millrace.raft.transport;
 import io.millrace.common.dispatch.TaskBatch;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.FrameRejectedException;
+import io.millrace.common.net.ReadControl;
 import io.millrace.raft.routing.GroupKey;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -78,6 +79,9 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof SslHandshakeCompletionEvent done && done.cause() instanceof SSLException failure) {
             reject(PeerTlsHandler.describe(failure));
+        } else if (event == ReadControl.Event.STILL_WAITING && peer != null) {
+            // This broker has stopped reading. Without heartbeats, both sides would take that for a broken connection.
+            respond(peer);
         }
     }
 

@@ -283,6 +283,11 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return framesDropped.sum();
     }
 
+    /** Returns the pool of the frames that are partly received. */
+    public ReceiveMemoryPool receiveMemory() {
+        return receiveMemory;
+    }
+
     /** Returns the memory of frames that are partly received or wait for a local member, in bytes. */
     public long receiveBufferBytes() {
         return receiveMemory.bytes() + receivers.queuedBytes();

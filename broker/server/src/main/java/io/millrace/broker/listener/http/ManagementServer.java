@@ -40,7 +40,6 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.ConnectionId;
 import io.millrace.requests.request.RequestContext;
-import java.io.ByteArrayOutputStream;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Collections;
@@ -335,27 +334,17 @@ public final class ManagementServer {
         Object holder = caller.principal().equals(Principal.ANONYMOUS)
                 ? caller.connection().remoteAddress().getAddress()
                 : caller.principal();
-        ReceiveMemoryPool.Account account = bodies.open(
-                () -> holder,
-                () -> eviction.abort(new RequestError.Overloaded(
-                                "too many request bodies are being received", limits.bodiesBytesMax())
-                        .asException()));
+        int lengthMax = (int) Math.min(
+                BODY_BYTES_MAX, request.entity().getContentLengthOption().orElse(BODY_BYTES_MAX));
+        BodyBuffer buffer = new BodyBuffer(
+                bodies, holder, lengthMax, limits.bodyTimeout(), eviction::abort, system.executionContext());
         return request.entity()
                 .getDataBytes()
                 .via(eviction.flow())
-                .completionTimeout(limits.bodyTimeout())
                 .limitWeighted(BODY_BYTES_MAX, chunk -> (long) chunk.size())
-                .runFold(
-                        new ByteArrayOutputStream(),
-                        (body, chunk) -> {
-                            // Copied, because a body of one-byte chunks would otherwise take many times its size.
-                            account.charge(chunk.size());
-                            body.writeBytes(chunk.toArray());
-                            return body;
-                        },
-                        system)
-                .whenComplete((body, thrown) -> account.close())
-                .thenApply(body -> ByteString.fromArrayUnsafe(body.toByteArray()));
+                .runFoldAsync(buffer, BodyBuffer::append, system)
+                .thenApply(BodyBuffer::content)
+                .whenComplete((body, thrown) -> buffer.close());
     }
 
     /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */

@@ -11,7 +11,6 @@ import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.FrameRejectedException;
 import io.millrace.common.net.ReceiveMemoryPool;
 import io.millrace.node.security.Session;
-import io.millrace.protocol.record.RecordLimits;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.channel.Channel;
@@ -99,7 +98,6 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
                 this::frameBytesMax,
                 BoundedFrameDecoder.OversizePolicy.CLOSE);
         decoder.chargeTo(connection::memoryHolder);
-        decoder.takeTurnsAbove(RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
         this.batches = new BatchWindow(this::shrinkReceiveBuffer);
         this.dispatcher = new KafkaDispatcher(service, connection, authenticator, memory, responses, batches);

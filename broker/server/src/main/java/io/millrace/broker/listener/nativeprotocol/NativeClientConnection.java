@@ -19,7 +19,6 @@ import io.millrace.node.error.RecordError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.NativeHandshake;
-import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.v1.NativeHandshakeRequest;
 import io.millrace.protocol.v1.NativeHandshakeResponse;
 import io.millrace.requests.request.ClusterIdCheck;
@@ -91,7 +90,6 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
         decoder.chargeTo(connection::memoryHolder);
-        decoder.takeTurnsAbove(RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
         this.requests =
                 new FrameQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);

@@ -31,6 +31,9 @@ import org.jspecify.annotations.Nullable;
 public final class FrameWriter {
     public static final int CHUNK_BYTES_MAX = 128 * 1024;
 
+    /** The size while memory is scarce. Otherwise a few hundred consumers on a slow link would evict each other. */
+    private static final int SMALL_CHUNK_BYTES = 8 * 1024;
+
     /** Limits how long one connection can occupy its event loop. */
     private static final int CONSECUTIVE_WRITES_MAX = 16;
     /** An estimate of the heap that a small response occupies. */
@@ -112,7 +115,7 @@ public final class FrameWriter {
     }
 
     private void writeChunk() throws IOException {
-        ByteBuf chunk = channel.alloc().ioBuffer((int) Math.min(CHUNK_BYTES_MAX, uncopiedBytes));
+        ByteBuf chunk = channel.alloc().ioBuffer(nextChunkBytes());
         try {
             fill(chunk);
         } catch (IOException | RuntimeException e) {
@@ -131,6 +134,11 @@ public final class FrameWriter {
         } else {
             awaitSocket(write);
         }
+    }
+
+    private int nextChunkBytes() {
+        return (int)
+                Math.min(connection.receiveMemory().isScarce() ? SMALL_CHUNK_BYTES : CHUNK_BYTES_MAX, uncopiedBytes);
     }
 
     private void fill(ByteBuf chunk) throws IOException {

@@ -61,6 +61,9 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     private final GrpcTransport transport;
     private final GrpcTransport.Options options;
     private final ReceiveMemoryPool.Account account;
+    /** The memory of the message that is arriving. A complete message moves to {@link #account}. */
+    private final ReceiveMemoryPool.Account partialMessage;
+
     private final ResponseWriter response;
     private final RequestQueue requests = new RequestQueue();
     private final AtomicBoolean windowUpdateScheduled = new AtomicBoolean();
@@ -80,6 +83,11 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
 
     private boolean streamsRequests;
     private boolean usesConnection;
+    private boolean hasDeliveredMessage;
+    private boolean hasFullWindow;
+    /** The bytes that are withheld from the flow-control window, because their message waits for its admission. */
+    private int unadmittedBytes;
+
     private @Nullable ApiException expiry;
     private long expiryNanos;
 
@@ -90,6 +98,12 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         this.transport = transport;
         this.options = transport.options();
         this.account = client.receiveMemory().open(this::memoryHolder, () -> connection.execute(this::onEvicted));
+        this.partialMessage = client.receiveMemory()
+                .openForFrames(
+                        this::memoryHolder,
+                        connection.admissions().sender(),
+                        this::onPartialMessageEvicted,
+                        () -> connection.executeLater(this::updateWindow));
         this.response = new ResponseWriter(connection, stream, account, options, this::stopReceiving);
     }
 
@@ -129,7 +143,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
             HttpRequest request = route.template().addHeaders(GrpcHeaders.metadataOf(headers));
             GrpcMethod method = route.method();
             int bytesMax = method.writesRecords() ? options.messageBytesMax() : ordinaryBytesMax();
-            receiving = new Receiving(method, request, new MessageDeframer(bytesMax, gzip));
+            receiving =
+                    new Receiving(method, request, new MessageDeframer(bytesMax, gzip, partialMessage::requestBuffer));
             receiveStartNanos = connection.nowNanos();
             streamsRequests = method.streamsRequests();
             if (streamsRequests) {
@@ -169,6 +184,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     private void proceedAs(Session caller) {
         session = caller;
         account.charge(0); // moves the bytes received so far to the principal
+        partialMessage.charge(0);
 
         Consumer<Session> invocation = pendingInvocation;
         pendingInvocation = null;
@@ -215,8 +231,9 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     }
 
     /** Consumes the payload of a DATA frame, and returns the bytes to return to the flow-control window now. */
-    int onData(ByteBuf data) {
+    int onData(ByteBuf data) throws Http2Exception {
         int receivedBytes = data.readableBytes();
+        partialMessage.onProgress(receivedBytes);
         checkSession();
         try {
             while (receiving != null && data.isReadable()) {
@@ -225,7 +242,40 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         } catch (ApiException e) {
             response.fail(e);
         }
-        return requests.updateWindow(receivedBytes);
+        return returnableBytes(receivedBytes);
+    }
+
+    /** Follows the admission of the partial message, and returns the bytes to return to the flow-control window. */
+    private int returnableBytes(int receivedBytes) throws Http2Exception {
+        unadmittedBytes += receivedBytes;
+        if (partialMessage.isWaiting()) {
+            connection.admissions().onWaiting(this);
+            return 0;
+        }
+        boolean isAdmitted = partialMessage.isAdmitted();
+        connection
+                .admissions()
+                .onReceiving(
+                        this,
+                        isAdmitted && receiving != null ? receiving.deframer().missingBytes() : 0);
+        if (!hasFullWindow && receiving != null && (isAdmitted || (streamsRequests && hasDeliveredMessage))) {
+            hasFullWindow = true;
+            connection
+                    .decoder()
+                    .flowController()
+                    .incrementWindowSize(
+                            stream,
+                            GrpcConnectionHandlerBuilder.STREAM_WINDOW_BYTES
+                                    - GrpcConnectionHandlerBuilder.INITIAL_STREAM_WINDOW_BYTES);
+            connection.flushSoon();
+        }
+        int bytes = unadmittedBytes;
+        unadmittedBytes = 0;
+        return requests.updateWindow(bytes);
+    }
+
+    void onProgress(int bytes) {
+        partialMessage.onProgress(bytes);
     }
 
     private void readMessage(Receiving state, ByteBuf data) {
@@ -239,10 +289,25 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         }
         int before = deframer.memoryBytes();
         RequestMessage message = deframer.read(data);
-        int growth = (message == null ? deframer.memoryBytes() : message.memoryBytes()) - before;
-        if (growth > 0 && !account.charge(growth)) {
+        if (message == null) {
+            int growth = deframer.memoryBytes() - before;
+            if (growth > 0 && !partialMessage.charge(growth)) {
+                onEvicted();
+            }
+            return;
+        }
+        // Another thread may have evicted the partial message. The client then gets OVERLOADED, so it must have no
+        // effect.
+        boolean wasEvicted = false;
+        if (before > 0) {
+            partialMessage.release(before);
+            partialMessage.onFrameCompleted();
+            wasEvicted = !partialMessage.charge(0);
+        }
+        if (wasEvicted || !account.charge(message.memoryBytes())) {
             onEvicted();
-        } else if (message != null) {
+        } else {
+            hasDeliveredMessage = true;
             requests.add(message);
         }
     }
@@ -264,7 +329,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         }
     }
 
-    void checkDeadlines(long nowNanos) {
+    /** @param elapsedNanos the time since the previous check */
+    void checkDeadlines(long nowNanos, long elapsedNanos) {
         response.checkDeadline(nowNanos);
         checkSession();
         if (expiry != null && nowNanos - expiryNanos >= client.receiveTimeout().toNanos()) {
@@ -277,6 +343,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         if (receiving.method().streamsRequests()
                 && (!receiving.deframer().hasPartialMessage() || !requests.isEmpty())) {
             receiveStartNanos = nowNanos;
+        } else if (partialMessage.isWaiting() || connection.admissions().isPaused()) {
+            receiveStartNanos += elapsedNanos;
         } else if (nowNanos - receiveStartNanos >= client.receiveTimeout().toNanos()) {
             fail(new RequestError.RequestTimedOut());
         }
@@ -299,6 +367,14 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         pendingInvocation = null;
         connection.authenticator().cancel(this);
         requests.cancel();
+        partialMessage.close();
+        connection.admissions().onReceiving(this, 0);
+    }
+
+    /** Called on any thread. Closing the account keeps the service from taking the queued messages. */
+    private void onPartialMessageEvicted() {
+        account.close();
+        connection.execute(this::onEvicted);
     }
 
     private void onEvicted() {
@@ -384,7 +460,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     private void updateWindow() {
         windowUpdateScheduled.set(false);
         try {
-            if (connection.decoder().flowController().consumeBytes(stream, requests.updateWindow(0))) {
+            if (connection.decoder().flowController().consumeBytes(stream, returnableBytes(0))) {
                 connection.flushSoon();
             }
         } catch (Http2Exception e) {

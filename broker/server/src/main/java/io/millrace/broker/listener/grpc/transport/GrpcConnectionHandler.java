@@ -56,6 +56,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     private volatile @Nullable ChannelHandlerContext context;
     private volatile int callCount;
     private @Nullable Future<?> deadlineChecks;
+    private @Nullable CallAdmissions admissions;
     private long chargedBytes;
     private long frameStartNanos;
     private long lastReadNanos;
@@ -92,6 +93,10 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     /** Thread-safe. */
     ClientConnection client() {
         return client;
+    }
+
+    CallAdmissions admissions() {
+        return Objects.requireNonNull(admissions);
     }
 
     ConnectionAuthenticator authenticator() {
@@ -152,6 +157,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     @Override
     public void handlerAdded(ChannelHandlerContext added) throws Exception {
         context = added;
+        admissions = new CallAdmissions(added.channel(), client.receiveMemory());
         super.handlerAdded(added);
         connection()
                 .local()
@@ -162,7 +168,8 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
         long periodNanos =
                 Math.min(client.receiveTimeout().toNanos(), PING_AFTER.toNanos()) / CHECKS_PER_RECEIVE_TIMEOUT;
         deadlineChecks = added.executor()
-                .scheduleWithFixedDelay(this::checkDeadlines, periodNanos, periodNanos, TimeUnit.NANOSECONDS);
+                .scheduleWithFixedDelay(
+                        () -> checkDeadlines(periodNanos), periodNanos, periodNanos, TimeUnit.NANOSECONDS);
     }
 
     @Override
@@ -189,6 +196,11 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     @Override
     public void channelReadComplete(ChannelHandlerContext current) throws Exception {
         super.channelReadComplete(current);
+        ByteBuf unparsed = internalBuffer();
+        if (admissions().isPaused() && unparsed.isReadable() && unparsed.refCnt() == 1) {
+            // The codec would keep its largest read buffer during the whole wait.
+            unparsed.discardReadBytes().capacity(unparsed.readableBytes());
+        }
         updateAccount();
     }
 
@@ -211,8 +223,12 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
         }
     }
 
-    private void checkDeadlines() {
+    private void checkDeadlines(long periodNanos) {
         long now = nowNanos();
+        if (admissions().isPaused()) { // The client is not at fault while the broker does not read.
+            frameStartNanos += periodNanos;
+            lastReadNanos = now;
+        }
         if (frames.unfinishedBytes() > 0
                 && now - frameStartNanos >= client.receiveTimeout().toNanos()) {
             client.close(
@@ -222,7 +238,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
             return;
         }
         if (!calls.isEmpty()) {
-            List.copyOf(calls.values()).forEach(call -> call.checkDeadlines(now));
+            List.copyOf(calls.values()).forEach(call -> call.checkDeadlines(now, periodNanos));
             checkLiveness(now - lastReadNanos);
         }
         updateAccount();
@@ -329,7 +345,8 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
 
         @Override
         public int onDataRead(
-                ChannelHandlerContext current, int streamId, ByteBuf data, int padding, boolean endOfStream) {
+                ChannelHandlerContext current, int streamId, ByteBuf data, int padding, boolean endOfStream)
+                throws Http2Exception {
             GrpcCall call = calls.get(streamId);
             if (call == null) {
                 return data.readableBytes() + padding;

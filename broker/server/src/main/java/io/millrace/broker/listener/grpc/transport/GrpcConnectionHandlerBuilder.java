@@ -6,6 +6,7 @@ import io.netty.handler.codec.http2.AbstractHttp2ConnectionHandlerBuilder;
 import io.netty.handler.codec.http2.DefaultHttp2Connection;
 import io.netty.handler.codec.http2.DefaultHttp2LocalFlowController;
 import io.netty.handler.codec.http2.DefaultHttp2RemoteFlowController;
+import io.netty.handler.codec.http2.Http2CodecUtil;
 import io.netty.handler.codec.http2.Http2Connection;
 import io.netty.handler.codec.http2.Http2ConnectionDecoder;
 import io.netty.handler.codec.http2.Http2ConnectionEncoder;
@@ -16,6 +17,11 @@ import io.netty.handler.codec.http2.UniformStreamByteDistributor;
 final class GrpcConnectionHandlerBuilder
         extends AbstractHttp2ConnectionHandlerBuilder<GrpcConnectionHandler, GrpcConnectionHandlerBuilder> {
     static final int STREAMS_MAX = 1_024;
+
+    /** What a new call can send without the broker's consent. Hundreds of calls may start on one connection at once. */
+    static final int INITIAL_STREAM_WINDOW_BYTES = Http2CodecUtil.DEFAULT_WINDOW_SIZE;
+
+    /** The window of a call once a large message has been admitted, or a stream has delivered a message. */
     static final int STREAM_WINDOW_BYTES = 1 << 20;
     /** Refilled as data arrives, so that a stalled stream does not block the others. */
     static final int CONNECTION_WINDOW_BYTES = 16 << 20;
@@ -47,7 +53,7 @@ final class GrpcConnectionHandlerBuilder
         connection(newConnection());
         initialSettings(new Http2Settings()
                 .maxConcurrentStreams(STREAMS_MAX)
-                .initialWindowSize(STREAM_WINDOW_BYTES)
+                .initialWindowSize(INITIAL_STREAM_WINDOW_BYTES)
                 .maxHeaderListSize(HEADER_LIST_BYTES_MAX));
         decoderEnforceMaxRstFramesPerWindow(RESETS_MAX, RESET_WINDOW_SECONDS);
         encoderEnforceMaxRstFramesPerWindow(RESETS_MAX, RESET_WINDOW_SECONDS);

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.grpc.transport;
 import io.millrace.node.error.RequestError;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
+import java.util.function.IntBinaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +19,7 @@ final class MessageDeframer {
 
     private final int messageBytesMax;
     private final boolean gzipDeclared;
+    private final IntBinaryOperator bufferBytesMax;
 
     private int headerBytes;
     private boolean compressed;
@@ -29,8 +31,10 @@ final class MessageDeframer {
      * Creates a parser.
      *
      * @param gzipDeclared whether the call's {@code grpc-encoding} allows compressed messages
+     * @param bufferBytesMax limits the buffer of a partial message, given its length and the bytes received
      */
-    MessageDeframer(int messageBytesMax, boolean gzipDeclared) {
+    MessageDeframer(int messageBytesMax, boolean gzipDeclared, IntBinaryOperator bufferBytesMax) {
+        this.bufferBytesMax = bufferBytesMax;
         this.messageBytesMax = messageBytesMax;
         this.gzipDeclared = gzipDeclared;
     }
@@ -49,8 +53,10 @@ final class MessageDeframer {
             readHeaderByte(input.readUnsignedByte());
         }
         int count = (int) Math.min(length - payloadBytes, input.readableBytes());
-        if (payloadBytes + count > payload.length) {
-            payload = Arrays.copyOf(payload, (int) Math.min(length, 2L * (payloadBytes + count)));
+        int needed = payloadBytes + count;
+        if (needed > payload.length) {
+            int allowed = needed == length ? needed : bufferBytesMax.applyAsInt((int) length, needed);
+            payload = Arrays.copyOf(payload, (int) Math.min(allowed, 2L * needed));
         }
         input.readBytes(payload, payloadBytes, count);
         payloadBytes += count;
@@ -64,6 +70,11 @@ final class MessageDeframer {
 
     boolean hasPartialMessage() {
         return headerBytes > 0;
+    }
+
+    /** Returns the bytes that the partial message still lacks. */
+    int missingBytes() {
+        return (int) length - payloadBytes;
     }
 
     /** Returns the size of the buffer for the partial message. */

@@ -37,6 +37,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -120,7 +121,12 @@ class GrpcTransportTest {
         List<Integer> calls = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
             calls.add(client.open(UNARY));
-            client.data(calls.get(i), message(0, MESSAGE_BYTES_MAX, new byte[MESSAGE_BYTES_MAX - 1]));
+            client.data(calls.get(i), message(0, MESSAGE_BYTES_MAX, new byte[16 * KIB]));
+            for (int tick = 0; tick < 5; tick++) { // until the previous call has stalled
+                client.channel.advanceTimeBy(ReceiveMemoryPool.TICK.toMillis(), TimeUnit.MILLISECONDS);
+                client.channel.runPendingTasks();
+            }
+            client.data(calls.get(i), new byte[MESSAGE_BYTES_MAX - 16 * KIB - 1]);
             assertThat(port.receiveBytes()).isBetween(1L, (long) RECEIVE_BYTES_MAX);
             assertServed(connect());
         }
@@ -130,6 +136,31 @@ class GrpcTransportTest {
         client.advance(RECEIVE_TIMEOUT);
         assertThat(errorOf(calls.get(9))).isEqualTo("RequestTimedOut");
         assertThat(port.receiveBytes()).isZero();
+    }
+
+    @Test
+    void waitingMessageGetsNoWindowAndPausesAConnectionThatHasNothingElseToFinish() {
+        byte[] start = message(0, MESSAGE_BYTES_MAX, new byte[60 * KIB]);
+        byte[] rest = new byte[MESSAGE_BYTES_MAX - 60 * KIB];
+        RawHttp2Client other = connect();
+        int first = client.open(UNARY);
+        int second = client.open(UNARY);
+        client.data(first, start);
+        client.data(second, start);
+        other.data(other.open(UNARY), start);
+        assertThat(client.response(second).windowReturned).isZero();
+        assertThat(client.channel.config().isAutoRead()).isTrue();
+        assertThat(other.channel.config().isAutoRead()).isFalse();
+
+        for (int call : List.of(first, second)) {
+            assertThat(client.response(call).windowReturned).isPositive();
+            client.data(call, rest);
+            client.halfClose(call);
+        }
+
+        other.channel.runPendingTasks();
+        assertThat(other.channel.config().isAutoRead()).isTrue();
+        assertThat(port.invocations).hasSize(2);
     }
 
     @Test
@@ -206,12 +237,13 @@ class GrpcTransportTest {
         client.advance(RECEIVE_TIMEOUT.multipliedBy(2));
 
         assertThat(errorOf(call)).as("the broker itself delays the message").isEmpty();
-        assertThat(client.response(call).windowReturned).isZero();
+        int enlargement = STREAM_WINDOW_BYTES - GrpcConnectionHandlerBuilder.INITIAL_STREAM_WINDOW_BYTES;
+        assertThat(client.response(call).windowReturned).isEqualTo(enlargement);
         assertThat(port.receiveBytes()).isGreaterThan(STREAM_WINDOW_BYTES);
         assertServed(client);
 
         assertThat(takeAll(port.invocations.get(0))).hasSize(count);
-        assertThat(client.response(call).windowReturned).isGreaterThanOrEqualTo(STREAM_WINDOW_BYTES / 2);
+        assertThat(client.response(call).windowReturned).isGreaterThanOrEqualTo(enlargement + STREAM_WINDOW_BYTES / 2);
         assertThat(port.receiveBytes()).isLessThan(KIB);
     }
 

@@ -80,7 +80,7 @@ class MessageDeframerTest {
 
     /** Returns the uncompressed messages, and checks that the buffer stays proportional to the input. */
     static List<byte[]> deframe(byte[] input, int pieceBytes, boolean gzipDeclared) {
-        MessageDeframer deframer = new MessageDeframer(LIMIT, gzipDeclared);
+        MessageDeframer deframer = new MessageDeframer(LIMIT, gzipDeclared, (length, received) -> length);
         List<byte[]> messages = new ArrayList<>();
         ByteBuf all = Unpooled.wrappedBuffer(input);
         while (all.isReadable()) {

@@ -1,0 +1,229 @@
+package io.millrace.common.net;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rules that decide which large frames a {@link ReceiveMemoryPool} receives at the same time (decision 043).
+ *
+ * <p>An admitted frame has a <em>place</em> of its declared length. All places together fit into a limit, so every
+ * admitted frame can finish. The other frames wait. Groups of senders are served round robin, and each group's frames in
+ * order. A group gets at most three quarters of what the others leave, so that another group need not wait for it.
+ *
+ * <p>Not thread-safe, except for {@link Frame#onProgress}.
+ */
+final class FrameAdmission {
+    static final int TICKS_PER_SECOND = 4;
+
+    /** A frame keeps pace if it would be complete within this many seconds, which is the default receive timeout. */
+    private static final int PACE_SECONDS = 30;
+
+    /** The throughput that the frames which lose their places together may have had, in bytes per second. */
+    private static final int STALLED_RATE_MAX = 16 << 10;
+
+    enum State {
+        WAITING,
+        ADMITTED,
+        /** The frame has lost its place. It may fill the buffer that it has, and must ask again for a larger one. */
+        STALLED
+    }
+
+    /** One request for a place, compared by identity. */
+    static final class Frame {
+        private final Object group;
+        private final int length;
+        private final Runnable onChange;
+        private volatile State state = State.WAITING;
+        private long sequence;
+
+        // The time and the bytes since the frame last completed the part that is due in one second.
+        private int ticksBehind;
+        private final AtomicLong recentBytes = new AtomicLong();
+
+        /** @param onChange called when the frame is admitted or loses its place */
+        Frame(Object group, int length, Runnable onChange) {
+            this.group = group;
+            this.length = length;
+            this.onChange = onChange;
+        }
+
+        State state() {
+            return state;
+        }
+
+        void onProgress(int bytes) {
+            recentBytes.addAndGet(bytes);
+        }
+    }
+
+    private record SlowFrame(Frame frame, long bytesPerSecond) {}
+
+    private final long bytesMax;
+    private final Set<Frame> admitted = new LinkedHashSet<>();
+    private final Map<Object, Long> admittedByGroup = new HashMap<>();
+    private long admittedBytes;
+
+    /** The groups are in the order of their next turns. */
+    private final Map<Object, Set<Frame>> waitingByGroup = new LinkedHashMap<>();
+
+    private final NavigableMap<Long, Frame> waitingByArrival = new TreeMap<>();
+    private long lastSequence;
+    private long ticksSinceStall;
+
+    FrameAdmission(long bytesMax) {
+        this.bytesMax = bytesMax;
+    }
+
+    int waitingCount() {
+        return waitingByArrival.size();
+    }
+
+    void add(Frame frame) {
+        if (waitingByGroup.isEmpty() && fitsShare(frame) && fitsLimit(frame)) {
+            admit(frame);
+            return;
+        }
+        frame.sequence = ++lastSequence;
+        waitingByArrival.put(frame.sequence, frame);
+        waitingByGroup
+                .computeIfAbsent(frame.group, first -> new LinkedHashSet<>())
+                .add(frame);
+        admitInTurn();
+    }
+
+    /** Removes a frame in any state, because it is complete or its connection has ended. */
+    void remove(Frame frame) {
+        dequeue(frame);
+        freePlace(frame);
+        admitInTurn();
+    }
+
+    /** Advances the time. Call it only while frames are waiting, because a slow sender does no harm otherwise. */
+    void tick() {
+        List<SlowFrame> slow = new ArrayList<>();
+        for (Frame frame : admitted) {
+            long bytes = frame.recentBytes.get();
+            if (bytes > frame.length / PACE_SECONDS) {
+                frame.recentBytes.addAndGet(-bytes);
+                frame.ticksBehind = 0;
+            } else if (++frame.ticksBehind >= TICKS_PER_SECOND) {
+                slow.add(new SlowFrame(frame, bytes * TICKS_PER_SECOND / frame.ticksBehind));
+            }
+        }
+        if (++ticksSinceStall >= TICKS_PER_SECOND && !slow.isEmpty()) {
+            ticksSinceStall = 0;
+            stallSlowest(slow);
+            admitNewest();
+            admitInTurn();
+        }
+    }
+
+    /**
+     * When hundreds of producers share a slow link, all of them are behind. Replacing them all would only spread the
+     * link over more unfinished frames. The slowest frame therefore loses its place, and further ones only as long as
+     * they have contributed almost nothing together. That includes all silent and trickling senders.
+     */
+    private void stallSlowest(List<SlowFrame> slow) {
+        slow.sort(Comparator.comparingLong(SlowFrame::bytesPerSecond));
+        long lostRate = 0;
+        for (int i = 0; i < slow.size(); i++) {
+            lostRate += slow.get(i).bytesPerSecond();
+            if (i > 0 && lostRate > STALLED_RATE_MAX) {
+                return;
+            }
+            Frame frame = slow.get(i).frame();
+            freePlace(frame);
+            frame.state = State.STALLED;
+            frame.onChange.run();
+        }
+    }
+
+    /**
+     * A waiting sender cannot be judged, because it is not read. If an attacker has queued thousands of frames, each of
+     * them would stall for a second before a later client had its turn. Lost places therefore go to the newest frames.
+     */
+    private void admitNewest() {
+        for (Frame frame : List.copyOf(waitingByArrival.descendingMap().values())) {
+            if (fitsShare(frame) && fitsLimit(frame)) {
+                admit(frame);
+            }
+        }
+    }
+
+    /** Stops at a frame that does not fit yet, so that smaller ones cannot starve it. */
+    private void admitInTurn() {
+        for (Frame next = nextInTurn(); next != null && fitsLimit(next); next = nextInTurn()) {
+            admit(next);
+            Set<Frame> rest = waitingByGroup.remove(next.group);
+            if (rest != null) {
+                waitingByGroup.put(next.group, rest);
+            }
+        }
+    }
+
+    private @Nullable Frame nextInTurn() {
+        for (Set<Frame> frames : waitingByGroup.values()) {
+            Frame oldest = frames.iterator().next();
+            if (fitsShare(oldest)) {
+                return oldest;
+            }
+        }
+        return null;
+    }
+
+    private boolean fitsLimit(Frame frame) {
+        return admittedBytes + placeBytes(frame) <= bytesMax;
+    }
+
+    private boolean fitsShare(Frame frame) {
+        long own = admittedByGroup.getOrDefault(frame.group, 0L);
+        return own == 0 || own + placeBytes(frame) <= share(admittedBytes - own);
+    }
+
+    private long share(long bytesOfOthers) {
+        return (bytesMax - bytesOfOthers) * 3 / 4;
+    }
+
+    /** A frame that is larger than a whole share counts as one share. Two such frames never fit together. */
+    private long placeBytes(Frame frame) {
+        return Math.min(frame.length, share(0));
+    }
+
+    private void admit(Frame frame) {
+        dequeue(frame);
+        admitted.add(frame);
+        count(frame.group, placeBytes(frame));
+        frame.state = State.ADMITTED;
+        frame.onChange.run();
+    }
+
+    private void dequeue(Frame frame) {
+        if (waitingByArrival.remove(frame.sequence) != null) {
+            waitingByGroup.computeIfPresent(frame.group, (group, frames) -> {
+                frames.remove(frame);
+                return frames.isEmpty() ? null : frames;
+            });
+        }
+    }
+
+    private void freePlace(Frame frame) {
+        if (admitted.remove(frame)) {
+            count(frame.group, -placeBytes(frame));
+        }
+    }
+
+    private void count(Object group, long bytes) {
+        admittedBytes += bytes;
+        admittedByGroup.merge(group, bytes, (own, more) -> own + more == 0 ? null : own + more);
+    }
+}
