@@ -103,6 +103,19 @@ public final class LogSlice {
         return bytes < entry.array().length / COPY_RATIO ? Payload.wrap(chunk.toByteArray()) : chunk;
     }
 
+    /**
+     * Returns a copy if this slice would keep much more than its own size in memory. That happens if it has one of
+     * several batches of an entry, and no cache holds that entry anyway.
+     */
+    public LogSlice detached() {
+        long retainedBytes = chunks.stream()
+                .map(Payload::array)
+                .distinct()
+                .mapToLong(array -> array.length)
+                .sum();
+        return retainedBytes > sizeBytes * 3L / 2 ? of(concatenate(chunks, sizeBytes)) : this;
+    }
+
     private static Payload concatenate(List<Payload> chunks, int total) {
         byte[] joined = new byte[total];
         int at = 0;

@@ -9,6 +9,7 @@ import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
 import java.nio.ByteBuffer;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -36,6 +37,16 @@ class LogSliceTest {
         assertThat(second.baseOffset()).isEqualTo(1);
         assertThat(second.nextOffset()).isEqualTo(2);
         assertThat(LogSlice.from(entries, 3, 1 << 20)).isEqualTo(LogSlice.EMPTY);
+    }
+
+    @Test
+    void detachedSliceDoesNotKeepTheRestOfItsEntry() {
+        Payload entry = Payload.wrap(new byte[1_000]);
+
+        assertThat(LogSlice.of(entry.slice(0, 200)).detached().chunks().get(0).array())
+                .hasSize(200);
+        assertThat(LogSlice.of(entry.slice(0, 900)).detached().chunks().get(0).array())
+                .isSameAs(entry.array());
     }
 
     private static Entry data(long index, long offset, int valueBytes) {

@@ -3,6 +3,7 @@ package io.millrace.node.routing;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.SequencePolicy;
+import io.millrace.partition.replica.api.LoadGate;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
@@ -158,8 +159,20 @@ public sealed interface PartitionRequest {
             long waitUntilMillis,
             ReadMode mode,
             int slicedBytesMax,
-            long endOffset)
+            long endOffset,
+            LoadGate gate)
             implements PartitionRequest {
+        public Fetch(
+                long offset,
+                int maxBytes,
+                int minBytes,
+                long waitUntilMillis,
+                ReadMode mode,
+                int slicedBytesMax,
+                long endOffset) {
+            this(offset, maxBytes, minBytes, waitUntilMillis, mode, slicedBytesMax, endOffset, LoadGate.OPEN);
+        }
+
         public Fetch(long offset, int maxBytes, int minBytes, long waitUntilMillis, ReadMode mode, int slicedBytesMax) {
             this(offset, maxBytes, minBytes, waitUntilMillis, mode, slicedBytesMax, Long.MAX_VALUE);
         }
@@ -172,17 +185,21 @@ public sealed interface PartitionRequest {
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
             long wait = Math.max(0, waitUntilMillis - nowMillis);
             return new PartitionCommand.Fetch(
-                    requestId, offset, maxBytes, minBytes, wait, mode, slicedBytesMax, endOffset, replyTo);
+                    requestId, offset, maxBytes, minBytes, wait, mode, slicedBytesMax, endOffset, gate, replyTo);
         }
 
         public Fetch withMaxBytes(int bytes) {
             return bytes == maxBytes
                     ? this
-                    : new Fetch(offset, bytes, minBytes, waitUntilMillis, mode, slicedBytesMax, endOffset);
+                    : new Fetch(offset, bytes, minBytes, waitUntilMillis, mode, slicedBytesMax, endOffset, gate);
+        }
+
+        public Fetch through(LoadGate newGate) {
+            return new Fetch(offset, maxBytes, minBytes, waitUntilMillis, mode, slicedBytesMax, endOffset, newGate);
         }
 
         public Fetch withoutWait() {
-            return new Fetch(offset, maxBytes, minBytes, 0, mode, slicedBytesMax, endOffset);
+            return new Fetch(offset, maxBytes, minBytes, 0, mode, slicedBytesMax, endOffset, gate);
         }
 
         @Override

@@ -11,7 +11,6 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.TopicError;
-import io.millrace.node.routing.PartitionCall;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -54,7 +53,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -149,13 +147,21 @@ public final class FetchApi {
                 localLeaders,
                 quota,
                 responseMemory.open(caller),
-                zeroCopy);
+                zeroCopy,
+                executor);
     }
 
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
         return new ReadContext(
-                caller, gateway.as(access.owner(caller), caller.listener()), ends, localLeaders, quota, account, false);
+                caller,
+                gateway.as(access.owner(caller), caller.listener()),
+                ends,
+                localLeaders,
+                quota,
+                account,
+                false,
+                executor);
     }
 
     /** Returns how many times a filter has failed on a record. */
@@ -180,20 +186,12 @@ public final class FetchApi {
     public CompletionStage<OutboundResponse<FetchResponse>> fetchReserved(FetchRequest request, ReadContext context) {
         Map<String, ApiError> denied = authorize(request, context.caller());
         ReadLimits limits = ReadLimits.of(request, bytesMax);
-        ResponseMemoryPool.Reservation reservation = context.newReservation();
-        return reservation.releaseOnFailure(() -> fetch(
-                request,
-                denied,
-                limits,
-                timeouts.timeoutMillis(context.caller(), limits.waitMillis()),
-                context,
-                reservation));
+        return fetch(request, denied, limits, timeouts.timeoutMillis(context.caller(), limits.waitMillis()), context);
     }
 
     /** Handles one request of a stream. The stage never fails: an error becomes part of the response. */
     public CompletionStage<OutboundResponse<FetchStreamResponse>> fetchOne(
             FetchStreamRequest message, ReadContext context) {
-        ResponseMemoryPool.Reservation reservation = context.newReservation();
         FetchStreamResponse.Builder result =
                 FetchStreamResponse.newBuilder().setCorrelationId(message.getCorrelationId());
         try {
@@ -201,15 +199,13 @@ public final class FetchApi {
             Map<String, ApiError> denied = authorize(request, context.caller());
             ReadLimits limits = ReadLimits.of(request, bytesMax);
             long timeoutMillis = timeouts.timeoutMillisOf(message.getTimeoutMillis(), limits.waitMillis());
-            return fetch(request, denied, limits, timeoutMillis, context, reservation)
+            return fetch(request, denied, limits, timeoutMillis, context)
                     .handle((response, thrown) -> thrown == null
                             ? new OutboundResponse<>(
-                                    result.setResponse(response.message()).build(),
-                                    response.files(),
-                                    reservation::release)
-                            : failed(result, thrown, reservation));
+                                    result.setResponse(response.message()).build(), response.files(), response.onSent())
+                            : failed(result, thrown));
         } catch (RuntimeException e) {
-            return CompletableFuture.completedFuture(failed(result, e, reservation));
+            return CompletableFuture.completedFuture(failed(result, e));
         }
     }
 
@@ -227,9 +223,7 @@ public final class FetchApi {
         return Map.of();
     }
 
-    private OutboundResponse<FetchStreamResponse> failed(
-            FetchStreamResponse.Builder result, Throwable thrown, ResponseMemoryPool.Reservation reservation) {
-        reservation.release();
+    private OutboundResponse<FetchStreamResponse> failed(FetchStreamResponse.Builder result, Throwable thrown) {
         return new OutboundResponse<>(
                 result.setError(exceptionMapper.toApiError(thrown).toProto()).build(), () -> {});
     }
@@ -239,13 +233,16 @@ public final class FetchApi {
             Map<String, ApiError> denied,
             ReadLimits limits,
             long timeoutMillis,
-            ReadContext context,
-            ResponseMemoryPool.Reservation reservation) {
+            ReadContext context) {
         long now = gateway.nowMillis();
         long deadline = now + timeoutMillis;
         // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         ReadFilter filter = filters.open(request.getFilter(), context);
+        long heapBytes = ThrottledRead.HEAP_BYTES
+                + request.getSerializedSize()
+                + (long) request.getPartitionsCount() * PARTITION_OVERHEAD_BYTES;
+        ReadMemory memory = context.newMemory(heapBytes, waitUntil, deadline);
         FetchResponseReader reader = new FetchResponseReader(
                 allowed -> read(
                         request,
@@ -255,13 +252,11 @@ public final class FetchApi {
                         deadline,
                         filter,
                         context,
-                        reservation),
+                        memory),
                 filter,
-                reservation);
-        long heapBytes = ThrottledRead.HEAP_BYTES
-                + request.getSerializedSize()
-                + (long) request.getPartitionsCount() * PARTITION_OVERHEAD_BYTES;
-        return filter.ifValid(new ThrottledRead<>(context, reader, limits, heapBytes, now + timeoutMillis / 2)::start);
+                memory);
+        return memory.releaseOnFailure(() -> filter.ifValid(
+                new ThrottledRead<>(context, reader, limits, heapBytes, now + timeoutMillis / 2)::start));
     }
 
     private CompletionStage<OutboundResponse<FetchResponse>> read(
@@ -272,12 +267,12 @@ public final class FetchApi {
             long deadline,
             ReadFilter filter,
             ReadContext context,
-            ResponseMemoryPool.Reservation reservation) {
+            ReadMemory memory) {
         FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
         ReadMode mode = mode(request.getReadFrom(), request.getLinearizable(), request.getIsolation());
         if (request.getPartitionsCount() > 0) {
-            return fetchMany(request, denied, limits, waitUntil, deadline, mode, context, reservation)
-                    .thenApply(response -> new OutboundResponse<>(response, reservation::release));
+            return fetchMany(request, denied, limits, waitUntil, deadline, mode, context, memory)
+                    .thenApply(response -> new OutboundResponse<>(response, memory::release));
         }
         PartitionTarget target = topics.partition(topics.readableTopic(request.getTopic()), request.getPartition());
         boolean zeroCopy = context.zeroCopy() && request.getFilter().isEmpty();
@@ -293,19 +288,19 @@ public final class FetchApi {
                                 mode,
                                 slicedBytesMax),
                         deadline,
-                        reservation)
+                        memory)
                 : context.fetchOffsetsOnly(target, mode, deadline);
-        fetched = filter.apply(fetched, request.getOffset(), reservation);
+        fetched = filter.apply(fetched, request.getOffset(), memory);
         Function<PartitionReply.Fetched, OutboundResponse<FetchResponse>> response = found -> {
             access.require(context.caller(), Operation.READ, Resource.topic(target.topic())); // again, after the wait
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());
-            reservation.resize(result.heapBytes());
+            memory.complete(result.heapBytes());
             return new OutboundResponse<>(
                     result.response(
                             target,
                             mode.anyReplica() ? OptionalInt.empty() : leaders.remoteLeader(target, context.caller())),
                     found.batches().files(),
-                    reservation::release);
+                    memory::release);
         };
         return format == FetchRequest.Format.RECORD_BATCHES
                 ? fetched.thenApply(response) // cheap, because batches are not decoded
@@ -320,14 +315,13 @@ public final class FetchApi {
             long deadline,
             ReadMode mode,
             ReadContext context,
-            ResponseMemoryPool.Reservation reservation) {
+            ReadMemory memory) {
         if (!request.getTopic().isEmpty() || !request.getFilter().isEmpty()) {
             throw ReadLimits.invalid("partitions", "cannot be combined with topic, partition, offset and filter");
         }
         ReadLimits.checkPartitions(request.getPartitionsCount());
-        Map<PartitionKey, Integer> granted = new ConcurrentHashMap<>();
+        int budget = memory.reserve(limits.maxBytes(), 0);
         Set<PartitionKey> seen = new HashSet<>();
-        Set<PartitionKey> downloading = new HashSet<>(); // guarded by the multi-partition fetch
         MultiPartitionFetch multiFetch = new MultiPartitionFetch(
                 request.getPartitionsList().stream()
                         .map(requested -> fetchSpec(
@@ -336,38 +330,9 @@ public final class FetchApi {
                                 seen,
                                 limits.ofPartition(requested.getMaxBytes(), request.getPartitionsCount())))
                         .toList(),
-                limits.minBytes(),
+                Math.min(limits.minBytes(), budget),
                 limits.waitMillis() > 0,
-                (target, offset, maxBytes, minBytes, waits) -> {
-                    // Each remote read downloads a whole block, however small its share of the response is.
-                    boolean isRemote = localLeaders.isRemote(target, offset);
-                    if (isRemote && downloading.size() < RemotePrefetches.ACTIVE_MAX) {
-                        downloading.add(target.key());
-                    }
-                    boolean isDeferred = isRemote && !downloading.contains(target.key());
-                    if (isDeferred && waits) { // One of the downloads ends the wait.
-                        return new MultiPartitionFetch.PendingFetch(new CompletableFuture<>(), () -> {});
-                    } else if (isDeferred || !limits.allowsRecords()) {
-                        return new MultiPartitionFetch.PendingFetch(
-                                context.fetchOffsetsOnly(target, mode, deadline).thenApply(offsets -> offsets),
-                                () -> {});
-                    }
-                    PartitionRequest.Fetch fetch =
-                            new PartitionRequest.Fetch(offset, maxBytes, minBytes, waits ? waitUntil : 0, mode);
-                    try {
-                        // A delayed fetch reuses the memory that was reserved for the first attempt.
-                        PartitionCall call = waits
-                                ? context.send(
-                                        target,
-                                        fetch.withMaxBytes(granted.getOrDefault(target.key(), maxBytes)),
-                                        deadline)
-                                : context.send(target, fetch, deadline, reservation);
-                        granted.put(target.key(), ((PartitionRequest.Fetch) call.request()).maxBytes());
-                        return new MultiPartitionFetch.PendingFetch(call.response(), call::cancel);
-                    } catch (ApiException e) {
-                        return new MultiPartitionFetch.PendingFetch(CompletableFuture.failedFuture(e), () -> {});
-                    }
-                },
+                new PartitionReads(context, localLeaders, memory, budget, mode, waitUntil, deadline),
                 exceptionMapper::toApiError);
         CompletionStage<List<MultiPartitionFetch.Outcome>> outcomes = multiFetch.start();
         CompletableFuture.delayedExecutor(
@@ -376,8 +341,7 @@ public final class FetchApi {
                         Tenant.current().on(executor))
                 .execute(multiFetch::skipSlowPartitions);
         return outcomes.thenApplyAsync(
-                all -> response(
-                        reauthorized(all, context.caller()), request.getFormat(), limits.maxBytes(), reservation),
+                all -> response(reauthorized(all, context.caller()), request.getFormat(), limits.maxBytes(), memory),
                 executor);
     }
 
@@ -419,10 +383,7 @@ public final class FetchApi {
 
     /** Builds the response in request order. Partitions that no longer fit get only their offsets. */
     private static FetchResponse response(
-            List<MultiPartitionFetch.Outcome> outcomes,
-            FetchRequest.Format format,
-            int maxBytes,
-            ResponseMemoryPool.Reservation reservation) {
+            List<MultiPartitionFetch.Outcome> outcomes, FetchRequest.Format format, int maxBytes, ReadMemory memory) {
         FetchResponse.Builder response = FetchResponse.newBuilder();
         long heapBytes = (long) outcomes.size() * PARTITION_OVERHEAD_BYTES;
         long remaining = maxBytes;
@@ -447,7 +408,7 @@ public final class FetchApi {
             decodingBytes += result.decodingBytes();
             response.addPartitions(result.partition(target));
         }
-        reservation.resize(heapBytes);
+        memory.complete(heapBytes);
         return response.build();
     }
 

@@ -3,7 +3,6 @@ package io.millrace.requests.fetch;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.requests.fetch.ReadFilters.ReadFilter;
 import io.millrace.requests.memory.OutboundResponse;
-import io.millrace.requests.memory.ResponseMemoryPool;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -11,12 +10,12 @@ import java.util.function.Function;
 record FetchResponseReader(
         Function<ReadLimits, CompletionStage<OutboundResponse<FetchResponse>>> fetch,
         ReadFilter filter,
-        ResponseMemoryPool.Reservation reservation)
+        ReadMemory memory)
         implements ThrottledRead.Reader<OutboundResponse<FetchResponse>> {
 
     @Override
     public CompletionStage<OutboundResponse<FetchResponse>> read(ReadLimits limits) {
-        return fetch.apply(limits);
+        return memory.run(() -> fetch.apply(limits));
     }
 
     @Override
@@ -33,7 +32,7 @@ record FetchResponseReader(
 
     @Override
     public void discard() {
-        reservation.release();
+        memory.release();
     }
 
     @Override

@@ -10,6 +10,7 @@ import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.PublishedOffsets;
+import io.millrace.partition.replica.api.LoadGate;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
@@ -19,7 +20,6 @@ import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.raft.log.LogSlice;
-import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.request.ExceptionMapper;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -35,7 +35,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -75,7 +74,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     private final Executor executor;
     private final ReadMode mode;
     private final ReadContext context;
-    private final ResponseMemoryPool.Reservation reservation;
+    private final ReadMemory memory;
     private final long waitUntilMillis;
     private final long deadlineMillis;
 
@@ -84,7 +83,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             Partitions partitions,
             ReadMode mode,
             ReadContext context,
-            ResponseMemoryPool.Reservation reservation,
+            ReadMemory memory,
             long waitUntilMillis,
             long deadlineMillis) {
         this.backend = backend;
@@ -93,13 +92,18 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         this.executor = Tenant.current().on(backend.executor());
         this.mode = mode;
         this.context = context;
-        this.reservation = reservation;
+        this.memory = memory;
         this.waitUntilMillis = waitUntilMillis;
         this.deadlineMillis = deadlineMillis;
     }
 
     @Override
     public CompletionStage<LeaderReadApi.Fetched> read(ReadLimits limits) {
+        // Kafka has no error for an overloaded broker, so a fetch that gets no memory in time returns no records.
+        return memory.run(() -> attempt(limits), () -> attempt(ReadLimits.NO_RECORDS));
+    }
+
+    private CompletionStage<LeaderReadApi.Fetched> attempt(ReadLimits limits) {
         long wanted = 0;
         synchronized (session) {
             for (CachedPartition partition : session.partitions()) {
@@ -107,7 +111,11 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 wanted += Math.max(1, Math.min(partition.maxBytes, backend.partitionBytesMax()));
             }
         }
-        Attempt attempt = new Attempt(limits, reservation.reserve((int) Math.min(limits.maxBytes(), wanted)));
+        Attempt attempt = new Attempt(
+                limits,
+                memory.reserve(
+                        (int) Math.min(limits.maxBytes(), wanted),
+                        limits.allowsRecords() ? context.oversizedBatchBytes.get() : 0));
         attempt.advance();
         return attempt.result;
     }
@@ -117,7 +125,6 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         private final int budget;
         private final ReadWindow window;
         private final MultiPartitionFetch reads;
-        private final AtomicInteger bytesRead = new AtomicInteger();
         private final CompletableFuture<Boolean> expired = new CompletableFuture<>();
         private final CompletableFuture<LeaderReadApi.Fetched> result = new CompletableFuture<>();
         private volatile boolean waiting;
@@ -243,7 +250,8 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         public void onWait() {
             if (!waiting) { // a waiting fetch holds memory only for the records that it already has
                 waiting = true;
-                reservation.shrink(Math.max(0, budget - bytesRead.get()));
+                memory.releaseUnused();
+                context.oversizedBatchBytes.set(0);
                 var unused = expired.thenAccept(isDue -> {
                     if (isDue) {
                         advanceLater();
@@ -258,19 +266,25 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         public MultiPartitionFetch.PendingFetch send(
                 PartitionTarget target, long offset, int maxBytes, int minBytes, boolean waits) {
             int limit = Math.min(budget, Math.min(maxBytes, backend.partitionBytesMax()));
+            ReadMemory.Gate gate = memory.gate(target.key());
             if (!waits) {
                 return new MultiPartitionFetch.PendingFetch(
                         window.submit(
                                 Math.max(limit, context.lastReadBytes.get()),
-                                granted -> readNow(target, offset, Math.min(limit, granted)),
-                                this::count),
+                                granted -> readNow(target, offset, gate.isOpen() ? Math.min(limit, granted) : 0, gate)
+                                        .thenApply(gate::filter),
+                                reply -> count(gate, limit)),
                         () -> {});
             }
 
-            PartitionCall call =
-                    call(target, new PartitionRequest.Fetch(offset, limit, minBytes, waitUntilMillis, mode(target)));
+            PartitionCall call = call(
+                    target,
+                    new PartitionRequest.Fetch(offset, limit, minBytes, waitUntilMillis, mode(target)).through(gate));
             return new MultiPartitionFetch.PendingFetch(
-                    call.response().exceptionallyCompose(thrown -> afterFailedWait(target, thrown)), call::cancel);
+                    call.response()
+                            .thenApply(gate::filter)
+                            .exceptionallyCompose(thrown -> afterFailedWait(target, thrown)),
+                    call::cancel);
         }
 
         /** KafkaJS does not advance past empty batches at the end of the log, and would fetch them in a busy loop. */
@@ -279,11 +293,17 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             return batches.recordCount(0) > 0;
         }
 
-        private int count(PartitionReply reply) {
-            int bytes = ((PartitionReply.Fetched) reply).batches().sizeBytes();
-            bytesRead.addAndGet(bytes);
+        @Override
+        public boolean isFull() {
+            return memory.isFull();
+        }
+
+        /** A refused read also uses up the window, so that the remaining partitions are not loaded in vain. */
+        private int count(ReadMemory.Gate gate, int limit) {
+            int bytes = gate.foundBytes();
             if (bytes > 0) {
                 context.lastReadBytes.set(bytes);
+                context.oversizedBatchBytes.set(bytes > limit ? bytes : 0);
             }
             return bytes;
         }
@@ -329,8 +349,9 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
         return CompletableFuture.runAsync(() -> {}, later).thenCompose(due -> offsetsOnly(target));
     }
 
-    private CompletionStage<PartitionReply> readNow(PartitionTarget target, long offset, int maxBytes) {
-        PartitionRequest fetch = new PartitionRequest.Fetch(offset, Math.max(1, maxBytes), 1, 0, mode(target));
+    private CompletionStage<PartitionReply> readNow(PartitionTarget target, long offset, int maxBytes, LoadGate gate) {
+        PartitionRequest fetch =
+                new PartitionRequest.Fetch(offset, Math.max(1, maxBytes), 1, 0, mode(target)).through(gate);
         PartitionReply cached = readCached(route(target), offset, maxBytes);
         if (cached != null) {
             context.onServed(target, fetch, cached, System.nanoTime() - startNanos);
@@ -429,7 +450,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 partitions.add(records(partition, fits ? fetched : fetched.withoutBatches(), preferred));
             }
         }
-        reservation.resize(total + (long) partitions.size() * PARTITION_OVERHEAD_BYTES);
+        memory.complete(total + (long) partitions.size() * PARTITION_OVERHEAD_BYTES);
         return new LeaderReadApi.Fetched(partitions, total, 0);
     }
 
@@ -462,7 +483,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
 
     @Override
     public void discard() {
-        reservation.release();
+        memory.release();
     }
 
     @Override

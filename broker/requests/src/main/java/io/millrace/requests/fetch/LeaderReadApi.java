@@ -11,7 +11,6 @@ import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
 import io.millrace.requests.memory.OutboundResponse;
-import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.ExceptionMapper;
@@ -172,7 +171,7 @@ public final class LeaderReadApi {
 
     /**
      * Fetches from the partitions of a session. Requires {@code READ} on each topic. The whole call fails with
-     * {@code BROKER_NOT_READY}, or with {@code OVERLOADED} if there is no response memory. While the object store is
+     * {@code BROKER_NOT_READY}, or with {@code OVERLOADED} if too many reads wait for memory. While the object store is
      * unavailable, a partition returns no records instead of an error. The response is charged to the context's account
      * until its {@code onSent} is called.
      */
@@ -187,21 +186,21 @@ public final class LeaderReadApi {
         long now = context.nowMillis();
         long timeoutMillis = timeouts.timeoutMillis(context.caller(), limits.waitMillis());
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
-        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        long heapBytes = ThrottledRead.HEAP_BYTES + (long) session.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
+        ReadMemory memory = context.newMemory(heapBytes, waitUntil, now + timeoutMillis);
         LeaderFetch fetch = new LeaderFetch(
                 backend,
                 new LeaderFetch.Partitions(session, some -> route(some, options, context.caller())),
                 ReadMode.leader(options.readCommitted()).forKafkaClient(),
                 context,
-                reservation,
+                memory,
                 waitUntil,
                 now + timeoutMillis);
-        long heapBytes = ThrottledRead.HEAP_BYTES + (long) session.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
-        return reservation.releaseOnFailure(
+        return memory.releaseOnFailure(
                 () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)
                         .start()
                         .thenApply(fetched ->
-                                new OutboundResponse<>(reauthorized(fetched, context.caller()), reservation::release)));
+                                new OutboundResponse<>(reauthorized(fetched, context.caller()), memory::release)));
     }
 
     /** Returns how long the caller's next fetch would have to wait for its quota, in milliseconds. */

@@ -4,11 +4,9 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.protocol.record.RecordLimits;
 import io.millrace.raft.log.LogSlice;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
@@ -35,6 +33,11 @@ final class MultiPartitionFetch {
 
         default boolean countsForMinBytes(LogSlice batches) {
             return true;
+        }
+
+        /** Returns whether the response can take no more records, which ends the wait. */
+        default boolean isFull() {
+            return false;
         }
 
         /** Called whenever all partitions have responded with too little, so that the fetch waits. */
@@ -84,13 +87,6 @@ final class MultiPartitionFetch {
 
         boolean hasResponded() {
             return fetched != null || error != null;
-        }
-
-        boolean isOversized() {
-            return sizeBytes()
-                    > Math.max(
-                            RecordLimits.ORDINARY_REQUEST_BYTES_MAX,
-                            Math.min(spec.maxBytes(), ReadLimits.TOTAL_BYTES_MAX));
         }
 
         int sizeBytes() {
@@ -184,14 +180,7 @@ final class MultiPartitionFetch {
             waitExpired |= waited && fetched.batches().sizeBytes() <= slot.sizeBytes();
             slot.fetched = fetched;
             slot.countsForMinBytes = sender.countsForMinBytes(fetched.batches());
-            if (slot.isOversized()) { // A response has at most one such batch, so release the others now.
-                waitExpired = true;
-                slots.stream()
-                        .filter(Slot::isOversized)
-                        .skip(1)
-                        .forEach(later -> later.fetched =
-                                Objects.requireNonNull(later.fetched).withoutBatches());
-            }
+            waitExpired |= sender.isFull();
         } else {
             slot.error =
                     toApiError.apply(thrown == null ? new IllegalStateException("unexpected reply: " + reply) : thrown);

@@ -2,14 +2,17 @@ package io.millrace.requests.fetch;
 
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.replica.api.LoadGate;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.requests.fetch.LeaderReadApi.Found;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
@@ -87,17 +90,24 @@ record OffsetSearch(
         if (offset < localStartOffset()) { // The epoch is optional, so it is not worth a download.
             return CompletableFuture.completedFuture(new Found(offset, timestampMillis, -1, null));
         }
+        // Every new consumer asks for the same first offset, and each lookup would load a whole batch.
+        OptionalInt known = leader.get().map(it -> it.knownEpochAt(offset)).orElse(OptionalInt.empty());
+        if (known.isPresent()) {
+            return CompletableFuture.completedFuture(new Found(offset, timestampMillis, known.getAsInt(), null));
+        }
+        AtomicInteger epoch = new AtomicInteger(leaderEpoch);
+        LoadGate keepsOnlyEpoch = slice -> {
+            if (!slice.isEmpty()) {
+                epoch.set(slice.batches().get(0).partitionLeaderEpoch());
+                leader.get().ifPresent(it -> it.rememberEpochAt(offset, epoch.get()));
+            }
+            return slice.isEmpty();
+        };
         return partition
-                .apply(new PartitionRequest.Fetch(offset, 1, 1, 0, ReadMode.LEADER))
-                .handle((reply, thrown) -> {
-                    int epoch = -1;
-                    if (reply instanceof PartitionReply.Fetched fetched) {
-                        epoch = fetched.batches().isEmpty()
-                                ? leaderEpoch
-                                : fetched.batches().batches().get(0).partitionLeaderEpoch();
-                    }
-                    return new Found(offset, timestampMillis, epoch, null);
-                });
+                .apply(new PartitionRequest.Fetch(offset, 1, 1, 0, ReadMode.LEADER).through(keepsOnlyEpoch))
+                .thenAccept(
+                        reply -> keepsOnlyEpoch.admits(((PartitionReply.Fetched) reply).batches())) // a cached batch
+                .handle((done, thrown) -> new Found(offset, timestampMillis, thrown == null ? epoch.get() : -1, null));
     }
 
     private CompletionStage<PartitionReply.Offsets> range(ReadMode rangeMode) {

@@ -22,7 +22,6 @@ import io.millrace.protocol.v1.SubscribePartition;
 import io.millrace.protocol.v1.SubscribeResponse;
 import io.millrace.requests.fetch.ReadFilters.ReadFilter;
 import io.millrace.requests.memory.OutboundResponse;
-import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metadata.TopicLookup;
 import io.millrace.requests.request.AccessControl;
 import java.time.Duration;
@@ -122,12 +121,14 @@ final class PartitionSubscription {
         if (position instanceof Position.Ended) {
             return CompletableFuture.completedFuture(Optional.empty());
         }
-        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        long waitUntil = gateway.nowMillis() + WAIT.toMillis();
+        ReadMemory memory =
+                context.newMemory(ThrottledRead.HEAP_BYTES, waitUntil, waitUntil + requestTimeout.toMillis());
         CompletionStage<Pair<Position, SubscribeResponse>> step;
         try {
             PartitionTarget target = target();
             step = position instanceof Position.At at
-                    ? read(target, at.offset(), reservation)
+                    ? read(target, at.offset(), memory)
                     : filter.ifValid(() -> begin(target));
         } catch (ApiException e) {
             step = CompletableFuture.failedFuture(e);
@@ -136,12 +137,12 @@ final class PartitionSubscription {
                     if (thrown == null) {
                         return CompletableFuture.completedFuture(next);
                     }
-                    reservation.release();
+                    memory.release();
                     return failed(position, toApiError.apply(thrown));
                 })
                 .thenCompose(next -> next)
-                .thenApply(next -> Optional.of(
-                        Pair.create(next.first(), new OutboundResponse<>(next.second(), reservation::release))));
+                .thenApply(next ->
+                        Optional.of(Pair.create(next.first(), new OutboundResponse<>(next.second(), memory::release))));
     }
 
     /** Runs before and after each read, because a stream is long-lived and the caller may lose access. */
@@ -197,9 +198,9 @@ final class PartitionSubscription {
     }
 
     private CompletionStage<Pair<Position, SubscribeResponse>> read(
-            PartitionTarget target, long offset, ResponseMemoryPool.Reservation reservation) {
+            PartitionTarget target, long offset, ReadMemory memory) {
         ReadLimits limits = new ReadLimits(maxBytes, 1, (int) WAIT.toMillis());
-        Step reader = new Step(target, offset, reservation);
+        Step reader = new Step(target, offset, memory);
         long waitUntil = gateway.nowMillis() + THROTTLE_WAIT.toMillis();
         return new ThrottledRead<>(context, reader, limits, ThrottledRead.HEAP_BYTES, waitUntil)
                 .start()
@@ -220,18 +221,18 @@ final class PartitionSubscription {
     private final class Step implements ThrottledRead.Reader<Pair<Position, SubscribeResponse>> {
         private final PartitionTarget target;
         private final long offset;
-        private final ResponseMemoryPool.Reservation reservation;
+        private final ReadMemory memory;
 
-        Step(PartitionTarget target, long offset, ResponseMemoryPool.Reservation reservation) {
+        Step(PartitionTarget target, long offset, ReadMemory memory) {
             this.target = target;
             this.offset = offset;
-            this.reservation = reservation;
+            this.memory = memory;
         }
 
         @Override
         public CompletionStage<Pair<Position, SubscribeResponse>> read(ReadLimits limits) {
             return limits.allowsRecords()
-                    ? fetch(target, offset, limits, reservation)
+                    ? memory.run(() -> fetch(target, offset, limits, memory))
                     : CompletableFuture.completedFuture(
                             Pair.create(new Position.At(offset), SubscribeResponse.getDefaultInstance()));
         }
@@ -243,7 +244,7 @@ final class PartitionSubscription {
 
         @Override
         public void discard() {
-            reservation.release();
+            memory.release();
         }
 
         @Override
@@ -255,16 +256,16 @@ final class PartitionSubscription {
     }
 
     private CompletionStage<Pair<Position, SubscribeResponse>> fetch(
-            PartitionTarget target, long offset, ReadLimits limits, ResponseMemoryPool.Reservation reservation) {
+            PartitionTarget target, long offset, ReadLimits limits, ReadMemory memory) {
         long waitUntil = gateway.nowMillis() + limits.waitMillis();
         PartitionRequest.Fetch fetch = new PartitionRequest.Fetch(offset, limits.maxBytes(), 1, waitUntil, mode);
         long deadline = waitUntil + requestTimeout.toMillis();
-        return filter.apply(context.fetch(target, fetch, deadline, reservation), offset, reservation)
+        return filter.apply(context.fetch(target, fetch, deadline, memory), offset, memory)
                 .thenApplyAsync(
                         fetched -> {
                             authorize();
                             FetchResult result = FetchResult.of(fetched, format, offset, limits.maxBytes());
-                            reservation.resize(result.heapBytes());
+                            memory.complete(result.heapBytes());
                             if (fetched.batches().isEmpty()) {
                                 return Pair.create(new Position.At(offset), SubscribeResponse.getDefaultInstance());
                             }

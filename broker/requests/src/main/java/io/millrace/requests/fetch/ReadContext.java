@@ -1,5 +1,6 @@
 package io.millrace.requests.fetch;
 
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.common.pacing.Backoff;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.routing.PartitionCall;
@@ -19,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -35,14 +37,18 @@ public final class ReadContext {
     private final RateQuota quota;
     private final ResponseMemoryPool.Account memory;
     private final boolean zeroCopy;
+    private final Executor executor;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
     private final Set<CompletableFuture<Boolean>> timers = ConcurrentHashMap.newKeySet();
 
     /**
      * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is the
-     * estimate for the next ones.
+     * estimate for the next ones. At first it is a large batch, so that a new client does not load many of them in vain.
      */
-    final AtomicInteger lastReadBytes = new AtomicInteger();
+    final AtomicInteger lastReadBytes = new AtomicInteger(1 << 20);
+
+    /** The same size if that read exceeded its limit and the client has not caught up since. Otherwise 0. */
+    final AtomicInteger oversizedBatchBytes = new AtomicInteger();
 
     final RemotePrefetches prefetches = new RemotePrefetches(
             CompletableFuture.delayedExecutor(Backoff.FAULT.delayMillis(), TimeUnit.MILLISECONDS, Runnable::run));
@@ -59,7 +65,9 @@ public final class ReadContext {
             LocalLeaders localLeaders,
             RateQuota quota,
             ResponseMemoryPool.Account memory,
-            boolean zeroCopy) {
+            boolean zeroCopy,
+            Executor executor) {
+        this.executor = executor;
         this.caller = caller;
         this.gateway = gateway;
         this.ends = ends;
@@ -99,34 +107,35 @@ public final class ReadContext {
         return zeroCopy;
     }
 
-    /** Creates a reservation for one response, which may cover several reads. */
-    ResponseMemoryPool.Reservation newReservation() {
-        return memory.newReservation();
+    /**
+     * Creates the memory for one response, which may cover several reads.
+     *
+     * @param requestBytes the heap that the request occupies while it waits for memory
+     * @param waitUntilMillis when its wait for records ends. It waits for memory for half of the time from then on.
+     */
+    ReadMemory newMemory(long requestBytes, long waitUntilMillis, long deadlineMillis) {
+        long endMillis = waitUntilMillis + (deadlineMillis - waitUntilMillis) / 2;
+        return new ReadMemory(
+                memory.newReservation(), Tenant.current().on(executor), requestBytes, () -> endMillis - nowMillis());
     }
 
     /** Fetches records. If there are too few and the fetch may wait, waits for more. */
     CompletionStage<PartitionReply.Fetched> fetch(
-            PartitionTarget target,
-            PartitionRequest.Fetch fetch,
-            long deadlineMillis,
-            ResponseMemoryPool.Reservation reservation) {
+            PartitionTarget target, PartitionRequest.Fetch fetch, long deadlineMillis, ReadMemory response) {
         if (fetch.waitUntilMillis() <= gateway.nowMillis()
                 || ends.get(target.key(), fetch.mode()) >= 0
                 || localLeaders.isRemote(target, fetch.offset())) {
-            return fetched(send(target, fetch, deadlineMillis, reservation));
+            return fetchOnce(target, fetch, deadlineMillis, response);
         }
         // Hold memory only while reading the available records. A waiting fetch needs none yet.
-        int reserved = reservation.reserve(fetch.maxBytes());
-        return fetched(send(target, fetch.withoutWait().withMaxBytes(reserved), deadlineMillis))
-                .thenCompose(found -> {
-                    if (found.batches().sizeBytes() >= fetch.minBytes()) {
-                        return CompletableFuture.completedFuture(found);
-                    }
-                    reservation.shrink(reserved);
-                    // send() also updates the cache, but its callback may run after this one.
-                    ends.update(target.key(), found.highWatermark(), found.lastStableOffset());
-                    return fetched(send(target, fetch, deadlineMillis, reservation));
-                });
+        return fetchOnce(target, fetch.withoutWait(), deadlineMillis, response).thenCompose(found -> {
+            if (found.batches().sizeBytes() >= fetch.minBytes() || response.isFull()) {
+                return CompletableFuture.completedFuture(found);
+            }
+            // send() also updates the cache, but its callback may run after this one.
+            ends.update(target.key(), found.highWatermark(), found.lastStableOffset());
+            return fetchOnce(target, fetch, deadlineMillis, response);
+        });
     }
 
     /** Returns what a fetch would return, without the records. */
@@ -147,23 +156,18 @@ public final class ReadContext {
                 offsets.lastStableOffset());
     }
 
-    private static CompletionStage<PartitionReply.Fetched> fetched(PartitionCall call) {
-        return call.response().thenApply(PartitionReply.Fetched.class::cast);
-    }
-
-    /** Sends a fetch. A fetch at the end of the log reserves no memory until records arrive. */
-    PartitionCall send(
-            PartitionTarget target,
-            PartitionRequest.Fetch fetch,
-            long deadlineMillis,
-            ResponseMemoryPool.Reservation reservation) {
+    /** A fetch at the end of the log reserves no memory until records arrive. */
+    private CompletionStage<PartitionReply.Fetched> fetchOnce(
+            PartitionTarget target, PartitionRequest.Fetch fetch, long deadlineMillis, ReadMemory response) {
         long end = ends.get(target.key(), fetch.mode());
         boolean hasRecords = end < 0 || fetch.offset() < end;
-        PartitionRequest.Fetch limited = hasRecords ? fetch.withMaxBytes(reservation.reserve(fetch.maxBytes())) : fetch;
-        if (hasRecords && localLeaders.isRemote(target, fetch.offset())) {
-            reservation.shrink(limited.maxBytes()); // A stalled store must not take the memory of local reads.
+        PartitionRequest.Fetch limited = hasRecords ? fetch.withMaxBytes(response.reserve(fetch.maxBytes(), 0)) : fetch;
+        if (!hasRecords || localLeaders.isRemote(target, fetch.offset())) {
+            response.releaseUnused(); // A stalled store must not take the memory of local reads either.
         }
-        return send(target, limited, deadlineMillis);
+        ReadMemory.Gate gate = response.gate(target.key());
+        return send(target, limited.through(gate), deadlineMillis).response().thenApply(reply ->
+                (PartitionReply.Fetched) gate.filter(reply));
     }
 
     PartitionCall send(PartitionTarget target, PartitionRequest request, long deadlineMillis) {
@@ -207,6 +211,7 @@ public final class ReadContext {
 
     /** Cancels all requests in flight. Responses that are waiting to be sent stay charged. */
     public void cancelRequests() {
+        memory.cancelWaits();
         Set.copyOf(inFlight).forEach(PartitionCall::cancel);
     }
 }

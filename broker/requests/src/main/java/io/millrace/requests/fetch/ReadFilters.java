@@ -11,7 +11,6 @@ import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.raft.log.LogSlice;
-import io.millrace.requests.memory.ResponseMemoryPool;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -79,13 +78,13 @@ final class ReadFilters {
 
         /** Removes the records that do not match. The batches must be on the heap. */
         CompletionStage<PartitionReply.Fetched> apply(
-                CompletionStage<PartitionReply.Fetched> read, long offset, ResponseMemoryPool.Reservation reservation) {
+                CompletionStage<PartitionReply.Fetched> read, long offset, ReadMemory memory) {
             if (expression.isEmpty()) {
                 return read;
             }
             skippedBytes = 0;
             return read.thenCompose(fetched -> {
-                reservation.resize(fetched.batches().sizeBytes()); // for the time in the queue
+                memory.complete(fetched.batches().sizeBytes()); // for the time in the queue
                 return CompletableFuture.completedFuture(fetched)
                         .thenComposeAsync(
                                 slice -> schemas.run(context.owner(), () -> 0, lookup -> filter(slice, offset, lookup)),

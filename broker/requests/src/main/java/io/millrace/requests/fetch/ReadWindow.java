@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The reads of one request, which may name any number of partitions. They start in order, a few at a time, and share a
- * byte budget. A read returns at least one batch, so the records in memory exceed the budget by at most one batch for
- * each read in flight. Thread-safe.
+ * byte budget. A read finds at least one batch, which may exceed its limit. {@link ReadMemory} decides whether to keep
+ * it. Thread-safe.
  */
 final class ReadWindow {
     static final int IN_FLIGHT_MAX = 16;

@@ -2,14 +2,24 @@ package io.millrace.requests.memory;
 
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Session;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.security.Principal;
 import io.millrace.requests.request.RequestContext;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -21,7 +31,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A connection may hold an eighth of the free memory, or a single response. Stalled clients therefore leave memory
  * for new ones, and each connection gets more when there are few (Choudhury and Hahne, "Dynamic queue length thresholds
- * for shared-memory packet switches", 1998). All connections of a principal share a {@link Capacity}. Thread-safe.
+ * for shared-memory packet switches", 1998). All connections of a principal share a {@link Capacity}.
+ *
+ * <p>A read that gets no memory can wait for it. Connections are served round robin, and each one's reads in order. A
+ * waiting read holds no response memory, so reads cannot wait for each other. Thread-safe.
  */
 public final class ResponseMemoryPool {
     private static final int CONNECTION_SHARE_DIVISOR = 8;
@@ -32,6 +45,32 @@ public final class ResponseMemoryPool {
     private static final int RESPONSE_SHARE_DIVISOR = 4;
     /** The smallest reservation that is worth a fetch. */
     private static final int RESERVATION_BYTES_MIN = 16 << 10;
+
+    /** Reads leave this fraction of the pool to the responses of writes, which cannot wait. */
+    private static final int WRITE_HEADROOM_DIVISOR = 16;
+
+    private static final int STATE_HEAP_DIVISOR = 16;
+
+    /** A read that waits for {@code bytes}. Its request occupies {@code requestBytes} of heap meanwhile. */
+    private record Waiter(Reservation reservation, long bytes, long requestBytes, CompletableFuture<Boolean> result) {}
+
+    /** The waiting reads of one connection, oldest first. */
+    private static final class Waiters {
+        final Set<Waiter> reads = new LinkedHashSet<>();
+        long requestBytes;
+    }
+
+    /** By connection, in the order of their next turns. */
+    private final Map<String, Waiters> waiting = new LinkedHashMap<>();
+
+    /** The principals whose next read does not fit into their share. Their later reads must not overtake it. */
+    private final Set<Owner> blocked = new HashSet<>();
+
+    private final Capacity waitingRequests =
+            new Capacity("waiting_read_bytes", Runtime.getRuntime().maxMemory() / STATE_HEAP_DIVISOR);
+    private final Capacity connectionState =
+            new Capacity("connection_state_bytes", Runtime.getRuntime().maxMemory() / STATE_HEAP_DIVISOR);
+    private final AtomicInteger waitingReads = new AtomicInteger();
 
     private final LongSupplier bytesMax;
     private final Map<String, Long> connections = new HashMap<>();
@@ -56,6 +95,26 @@ public final class ResponseMemoryPool {
 
     public Capacity capacity() {
         return capacity;
+    }
+
+    /** Returns the limit on the requests of the reads that wait for memory. */
+    public Capacity waitingRequests() {
+        return waitingRequests;
+    }
+
+    /** Returns the limit on all {@link StateAllowance}s. */
+    public Capacity connectionState() {
+        return connectionState;
+    }
+
+    /** Returns the number of reads that wait for memory. */
+    public int waitingReads() {
+        return waitingReads.get();
+    }
+
+    /** Returns whether a read waits for the memory of other connections, and not only for its own client to read. */
+    public synchronized boolean isExhausted() {
+        return !blocked.isEmpty();
     }
 
     /** Returns whether more than 40% is in use. One principal can reach that, because its share is half. */
@@ -90,8 +149,84 @@ public final class ResponseMemoryPool {
         return held == heldByResponse ? share : Math.min(share, free / CONNECTION_SHARE_DIVISOR - held);
     }
 
-    private void add(String connection, long size) {
+    private boolean tryEnqueue(Waiter waiter) {
+        Account account = waiter.reservation().account;
+        Waiters queue = waiting.getOrDefault(account.connection, new Waiters());
+        if (queue.requestBytes > waitingRequests.available(account.owner()) / CONNECTION_SHARE_DIVISOR
+                || !waitingRequests.tryAdd(account.owner(), waiter.requestBytes())) {
+            return false;
+        }
+        waiting.put(account.connection, queue);
+        queue.reads.add(waiter);
+        queue.requestBytes += waiter.requestBytes();
+        waitingReads.incrementAndGet();
+        return true;
+    }
 
+    /** Returns false if the wait has already ended. */
+    private synchronized boolean dequeue(Waiter waiter) {
+        Account account = waiter.reservation().account;
+        Waiters queue = waiting.get(account.connection);
+        if (queue == null || !queue.reads.remove(waiter)) {
+            return false;
+        }
+        queue.requestBytes -= waiter.requestBytes();
+        waitingRequests.add(account.owner(), -waiter.requestBytes());
+        waitingReads.decrementAndGet();
+        if (queue.reads.isEmpty()) {
+            waiting.remove(account.connection);
+        }
+        if (waiting.isEmpty()) {
+            blocked.clear();
+        }
+        return true;
+    }
+
+    /** Gives free memory to the waiting reads. Call it after each release, without the lock. */
+    private void serveWaiters() {
+        while (waitingReads.get() > 0) {
+            Waiter served = reserveForNext();
+            if (served == null) {
+                return;
+            }
+            served.result().complete(true);
+        }
+    }
+
+    private synchronized @Nullable Waiter reserveForNext() {
+        Waiter next = nextInTurn();
+        if (next != null) {
+            dequeue(next);
+            String connection = next.reservation().account.connection;
+            Waiters rest = waiting.remove(connection);
+            if (rest != null) {
+                waiting.put(connection, rest);
+            }
+            next.reservation().set(next.bytes());
+        }
+        return next;
+    }
+
+    private @Nullable Waiter nextInTurn() {
+        Set<Owner> found = new HashSet<>();
+        for (Waiters queue : waiting.values()) {
+            Waiter oldest = queue.reads.iterator().next();
+            Account account = oldest.reservation().account;
+            if (found.contains(account.owner())) {
+                continue;
+}
+if (oldest.reservation().fitsRecords(oldest.bytes())) {
+                return oldest;
+            } else if (!connections.containsKey(account.connection)) { // Otherwise it waits for its own client.
+                found.add(account.owner());
+            }
+        }
+        blocked.clear();
+        blocked.addAll(found);
+        return null;
+    }
+
+    private void add(String connection, long size) {
         connections.merge(connection, size, (held, more) -> held + more == 0 ? null : held + more);
     }
 
@@ -99,6 +234,7 @@ public final class ResponseMemoryPool {
     public final class Account {
         private final String connection;
         private final Session session;
+        private final StateAllowance state = new StateAllowance(connectionState, this::owner);
         private @Nullable Owner owner;
         private long held;
         private volatile boolean closed;
@@ -109,7 +245,7 @@ public final class ResponseMemoryPool {
         }
 
         /** Resolved on first use, because a Kafka connection opens its account before it authenticates. */
-        private Owner owner() {
+        private synchronized Owner owner() {
             if (owner == null) {
                 owner = owners.apply(session.principal());
             }
@@ -118,6 +254,11 @@ public final class ResponseMemoryPool {
 
         public String connection() {
             return connection;
+        }
+
+        /** Returns the allowance for what the call keeps between requests. It ends with this account. */
+        public StateAllowance state() {
+            return state;
         }
 
         /** Returns whether the call has ended. */
@@ -136,6 +277,24 @@ public final class ResponseMemoryPool {
                 change(-held);
                 closed = true;
             }
+            state.close();
+            cancelWaits();
+        }
+
+        /** Cancels the reads of this call that wait for memory. */
+        public void cancelWaits() {
+            List<Waiter> own = new ArrayList<>();
+            synchronized (ResponseMemoryPool.this) {
+                Waiters queue = waiting.get(connection);
+                if (queue != null) {
+                    queue.reads.stream()
+                            .filter(waiter -> waiter.reservation().account.equals(this))
+                            .forEach(own::add);
+                    own.forEach(ResponseMemoryPool.this::dequeue);
+                }
+            }
+            own.forEach(waiter -> waiter.result().cancel(false));
+            serveWaiters();
         }
 
         private void change(long size) {
@@ -156,20 +315,84 @@ public final class ResponseMemoryPool {
             this.account = account;
         }
 
-        /**
-         * Reserves memory for records that are about to be read.
-         *
-         * @return the number of bytes granted, which may be fewer than requested
-         * @throws io.millrace.node.error.ApiException OVERLOADED if not even the minimum is available
-         */
-        public int reserve(int requested) {
+        /** Returns how many of the requested bytes a read should ask for. It is less while memory is scarce. */
+        public int advisedBytes(int requested) {
             synchronized (ResponseMemoryPool.this) {
-                long available = availableFor(account, held);
-                int granted =
-                        (int) Math.min(requested, Math.max(RESERVATION_BYTES_MIN, available / RESPONSE_SHARE_DIVISOR));
-                hold(held + granted, available);
-                return granted;
+                return (int) Math.min(
+                        requested,
+                        Math.max(
+                                held,
+                                Math.max(RESERVATION_BYTES_MIN, availableFor(account, held) / RESPONSE_SHARE_DIVISOR)));
             }
+        }
+
+        /**
+         * Raises the reservation to this size, for records. Returns false if that does not fit, or if the reservation is
+         * empty and would overtake waiting reads.
+         */
+        public boolean tryReserve(long size) {
+            synchronized (ResponseMemoryPool.this) {
+                if (size <= held) {
+                    return true;
+                }
+                boolean overtakes = held == 0
+                        && !waiting.isEmpty()
+                        && (waiting.containsKey(account.connection) || blocked.contains(account.owner()));
+                if (overtakes || !fitsRecords(size)) {
+                    return false;
+                }
+                set(size);
+                return true;
+            }
+        }
+
+        private boolean fitsRecords(long size) {
+            long others = bytes() - held;
+            long headroom = Math.min(others, bytesMax.getAsLong() / WRITE_HEADROOM_DIVISOR);
+            return size - held <= availableToComplete(size) && others + size + headroom <= bytesMax.getAsLong();
+        }
+
+        /**
+         * Releases what this reservation holds, and then waits until it has this size. The stage may complete on any
+         * thread that releases memory, so the caller must continue on an executor.
+         *
+         * @param requestBytes the heap that the request occupies while it waits
+         * @return a stage of whether the memory was reserved in time. It fails with OVERLOADED if too many reads wait, and
+         *     is cancelled when the call ends.
+         */
+        public CompletionStage<Boolean> await(long size, long requestBytes, long timeoutMillis) {
+            release();
+            CompletableFuture<Boolean> result = new CompletableFuture<>();
+            Waiter waiter = new Waiter(this, size, requestBytes, result);
+            synchronized (ResponseMemoryPool.this) {
+                if (account.closed) {
+                    result.cancel(false);
+                    return result;
+                } else if (tryReserve(size)) {
+                    return CompletableFuture.completedFuture(true);
+                } else if (size > bytesMax.getAsLong() || !tryEnqueue(waiter)) {
+                    return CompletableFuture.failedFuture(overloaded());
+                }
+            }
+            CompletableFuture<Boolean> timer = new CompletableFuture<>();
+            var unused = result.whenComplete((reserved, thrown) -> timer.complete(false));
+            var unusedToo = timer.completeOnTimeout(true, timeoutMillis, TimeUnit.MILLISECONDS)
+                    .thenAccept(expired -> {
+                        if (expired && dequeue(waiter)) {
+                            result.complete(false);
+                            serveWaiters();
+                        }
+                    });
+            serveWaiters();
+            return result;
+        }
+
+        /** Returns the error for a response that gets no memory. */
+        public ApiException overloaded() {
+            return new RequestError.Overloaded(
+                            "too many responses are waiting for clients to read them, on this or other connections",
+                            bytesMax.getAsLong())
+                    .asException();
         }
 
         /**
@@ -180,8 +403,12 @@ public final class ResponseMemoryPool {
          */
         public void resize(long size) {
             synchronized (ResponseMemoryPool.this) {
-                hold(size, size > held ? availableToComplete(size) : 0);
+                if (size > held && size - held > availableToComplete(size)) {
+                    throw overloaded();
+                }
+                set(size);
             }
+            serveWaiters();
         }
 
         /** A principal's only response may exceed the share, which can be smaller than one batch. */
@@ -214,20 +441,7 @@ public final class ResponseMemoryPool {
             }
         }
 
-        /** Releases a part of the reservation that was not used. */
-        public void shrink(int size) {
-            synchronized (ResponseMemoryPool.this) {
-                hold(Math.max(0, held - size), 0);
-            }
-        }
-
-        private void hold(long size, long available) {
-            if (size > held && size - held > available) {
-                throw new RequestError.Overloaded(
-                                "too many responses are waiting for clients to read them, on this or other connections",
-                                bytesMax.getAsLong())
-                        .asException();
-            }
+        private void set(long size) {
             account.change(size - held);
             held = size;
         }

@@ -14,6 +14,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.request.NamedPartition;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -43,6 +44,9 @@ final class SequenceGaps {
 
     private static final int PARTITIONS_MAX = 1_000;
 
+    /** The approximate heap size of a gap with a long topic name. */
+    static final int GAP_BYTES = 512;
+
     private record Gap(ProducerBatch failed, ApiError error, int successors) {
         boolean precedes(ProducerBatch batch) {
             int distance = (batch.baseSequence() - failed.baseSequence()) & Integer.MAX_VALUE;
@@ -61,6 +65,12 @@ final class SequenceGaps {
 
     /** Whether a failure is missing from the gaps. Only a retry is then known to be its producer's oldest batch. */
     private boolean isIncomplete;
+
+    private final StateAllowance allowance;
+
+    SequenceGaps(StateAllowance allowance) {
+        this.allowance = allowance;
+    }
 
     synchronized void onUntrackedFailure() {
         isIncomplete = true;
@@ -112,8 +122,16 @@ final class SequenceGaps {
     }
 
     private synchronized void onWritten(NamedPartition key, ProducerBatch batch) {
-        gaps.computeIfPresent(
-                key, (same, gap) -> gap.precedes(batch) || gap.failed().equals(batch) ? null : gap);
+        Gap gap = gaps.get(key);
+        if (gap != null && (gap.precedes(batch) || gap.failed().equals(batch))) {
+            forget(key);
+        }
+    }
+
+    private void forget(NamedPartition key) {
+        if (gaps.remove(key) != null) {
+            allowance.release(GAP_BYTES);
+        }
     }
 
     /** Returns the error to report. */
@@ -129,11 +147,15 @@ final class SequenceGaps {
                 return error;
             }
         }
-        gaps.remove(key);
+        forget(key);
         if (key.topic().length() <= TopicName.LENGTH_MAX) {
-            gaps.put(key, new Gap(batch, error, 0));
-            if (gaps.size() > PARTITIONS_MAX) {
-                gaps.remove(gaps.keySet().iterator().next());
+            if (gaps.size() == PARTITIONS_MAX) {
+                forget(gaps.keySet().iterator().next());
+                isIncomplete = true;
+            }
+            if (allowance.tryAdd(GAP_BYTES)) {
+                gaps.put(key, new Gap(batch, error, 0));
+            } else {
                 isIncomplete = true;
             }
         }

@@ -6,6 +6,7 @@ import io.millrace.node.error.RecordError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.requests.memory.StateAllowance;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -29,6 +30,9 @@ final class TransactionNumbers {
     /** The limit on entries without a write in flight. The limits on requests bound the other entries. */
     static final int IDLE_ENTRIES_MAX = 128;
 
+    /** The approximate heap size of an entry with a long transactional id. */
+    static final int ENTRY_BYTES = 512;
+
     record Key(TransactionalWrite transaction, PartitionKey partition) {}
 
     private record Lookup(ProducerIdentity producer, long startMillis, CompletableFuture<Long> number) {
@@ -46,13 +50,18 @@ final class TransactionNumbers {
         CompletableFuture<Boolean> lastSent = CompletableFuture.completedFuture(true);
 
         int inFlight;
+        /** Whether the entry is charged to the allowance, which it needs to outlast its writes. */
+        boolean isCharged;
     }
 
     private final LongSupplier clockMillis;
     /** The least recently used entry is first. */
     private final Map<Key, Entry> entries = new LinkedHashMap<>(2, 0.75f, true);
 
-    TransactionNumbers(LongSupplier clockMillis) {
+    private final StateAllowance allowance;
+
+    TransactionNumbers(LongSupplier clockMillis, StateAllowance allowance) {
+        this.allowance = allowance;
         this.clockMillis = clockMillis;
     }
 
@@ -147,10 +156,22 @@ final class TransactionNumbers {
             return;
         }
         if (!key.transaction().addPartition()) {
-            entries.remove(key); // The epoch does not change, so the next write may belong to another transaction.
+            remove(key); // The epoch does not change, so the next write may belong to another transaction.
+            return;
+        }
+        entry.isCharged = entry.isCharged || allowance.tryAdd(ENTRY_BYTES);
+        if (!entry.isCharged) {
+            remove(key);
         } else if (entries.size() > IDLE_ENTRIES_MAX) {
             Map.Entry<Key, Entry> eldest = entries.entrySet().iterator().next();
-            entries.remove(eldest.getValue().inFlight == 0 ? eldest.getKey() : key);
+            remove(eldest.getValue().inFlight == 0 ? eldest.getKey() : key);
+        }
+    }
+
+    private void remove(Key key) {
+        Entry removed = entries.remove(key);
+        if (removed != null && removed.isCharged) {
+            allowance.release(ENTRY_BYTES);
         }
     }
 }

@@ -33,7 +33,7 @@ public final class WriteContext {
     private final RequestMemoryPool pending;
     private final ResponseMemoryPool.Account responseMemory;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
-    private final SequenceGaps sequenceGaps = new SequenceGaps();
+    private final SequenceGaps sequenceGaps;
     private final TransactionNumbers transactionNumbers;
 
     /** The latest write that had to wait for a quota, until a later write finds that it has started. */
@@ -53,7 +53,8 @@ public final class WriteContext {
         this.gateway = gateway;
         this.pending = pending;
         this.responseMemory = responseMemory;
-        this.transactionNumbers = new TransactionNumbers(gateway::nowMillis);
+        this.transactionNumbers = new TransactionNumbers(gateway::nowMillis, responseMemory.state());
+        this.sequenceGaps = new SequenceGaps(responseMemory.state());
     }
 
     RequestContext caller() {

@@ -1,5 +1,6 @@
 package io.millrace.requests.share;
 
+import io.millrace.common.dispatch.Tenant;
 import io.millrace.controller.metadata.TieringRules;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareCommand;
@@ -29,12 +30,14 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One request for messages. It waits for the fetch quota, leases offsets, and reads their records. It holds neither
- * leases nor response memory while it waits. A lease that it cannot deliver is returned without using up a retry.
+ * leases nor response memory while it waits for the quota or for messages. A lease that it cannot deliver is returned
+ * without using up a retry.
  */
 final class Acquisition {
     private static final int BYTES_MAX = 1 << 20;
@@ -56,6 +59,7 @@ final class Acquisition {
     private final ResponseMemoryPool.Reservation memory;
     private final @Nullable Throttle throttle;
     private final long deadlineMillis;
+    private final Executor executor;
 
     /** The estimate that the quota was charged and that is not settled yet. One stage at a time accesses it. */
     private long prepaidBytes;
@@ -74,6 +78,7 @@ final class Acquisition {
         this.limits = limits;
         this.caller = caller;
         this.memory = memory;
+        this.executor = Tenant.current().on(backend.executor());
         this.throttle = backend.fetchQuota().of(caller.principal(), member.clientId());
         this.deadlineMillis = backend.deadline(caller, limits.waitMillis());
     }
@@ -97,8 +102,27 @@ final class Acquisition {
         return result.whenComplete((deliveries, thrown) -> quota.refund(prepaidBytes));
     }
 
+    /** Waits for memory before it leases, so that a client that does not read keeps no messages from the others. */
     private CompletionStage<List<Delivery>> lease(long quotaBytes, long waitMillis) {
-        int bytesMax = memory.reserve((int) Math.max(1, Math.min(quotaBytes, Math.min(limits.bytesMax(), BYTES_MAX))));
+        int bytesMax =
+                memory.advisedBytes((int) Math.max(1, Math.min(quotaBytes, Math.min(limits.bytesMax(), BYTES_MAX))));
+        return memory.tryReserve(bytesMax)
+                ? acquire(bytesMax, waitMillis)
+                : awaitMemory(bytesMax, Long.MAX_VALUE).thenComposeAsync(reserved -> acquire(bytesMax, 0), executor);
+    }
+
+    /** Waits for at most half of the request's remaining time, and then fails with OVERLOADED. */
+    private CompletionStage<Void> awaitMemory(int bytes, long waitMillisMax) {
+        long waitMillis =
+                Math.min(waitMillisMax, (deadlineMillis - backend.nowMillis().getAsLong()) / 2);
+        return memory.await(bytes, WAITER_HEAP_BYTES, waitMillis).thenAccept(reserved -> {
+            if (!reserved) {
+                throw memory.overloaded();
+            }
+        });
+    }
+
+    private CompletionStage<List<Delivery>> acquire(int bytesMax, long waitMillis) {
         memory.release(); // only the available size is needed before the wait
         var request = ShareCommand.Acquire.newBuilder()
                 .setMemberId(member.memberId())
@@ -122,16 +146,15 @@ final class Acquisition {
         List<Lease> leases = Lease.listOf(acquired);
         // A lease that expired during a slow download would use up a retry.
         OptionalLong timeoutMillis = isTiered ? OptionalLong.of(acquired.getLeaseMillis() / 2) : OptionalLong.empty();
-        return CompletableFuture.completedFuture(leases)
+        return awaitMemory(bytesMax, acquired.getLeaseMillis() / 4)
                 .thenComposeAsync(
-                        wanted -> {
-                            memory.resize(bytesMax);
-                            wanted.sort(Comparator.comparingLong(
+                        reserved -> {
+                            leases.sort(Comparator.comparingLong(
                                     lease -> lease.location().offset()));
                             return new MessageReader(backend.reader(caller), acquired.getReadCommitted())
-                                    .read(wanted.stream().map(Lease::location).toList(), bytesMax, timeoutMillis);
+                                    .read(leases.stream().map(Lease::location).toList(), bytesMax, timeoutMillis);
                         },
-                        backend.executor())
+                        executor)
                 .thenApply(records -> {
                     admit(records);
                     return deliveries(leases, acquired.getLeaseMillis(), records);

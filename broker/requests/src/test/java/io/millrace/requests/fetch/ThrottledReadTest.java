@@ -33,7 +33,8 @@ class ThrottledReadTest {
             new LocalLeaders(new LedPartitions(), 1),
             time.quotas().fetch(),
             new ResponseMemoryPool(() -> 0).open("connection"),
-            false);
+            false,
+            Runnable::run);
 
     /** The size of the batch that each read returns, once it has been written. */
     private CompletableFuture<Integer> batch = CompletableFuture.completedFuture(BATCH_BYTES);

@@ -13,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -28,7 +29,7 @@ class ResponseMemoryPoolTest {
         long reserved = 0;
         while (true) {
             try {
-                reserved += account.newReservation().reserve(MIB);
+                reserved += reserve(account.newReservation(), MIB);
             } catch (ApiException e) {
                 assertThat(e.error()).isInstanceOf(RequestError.Overloaded.class);
                 return reserved;
@@ -42,7 +43,7 @@ class ResponseMemoryPoolTest {
             long free = BYTES_MAX - memory.bytes();
             assertThat(reserveUntilRejected("connection " + connections)).isBetween(free / 10, free / 8);
         }
-        assertThat(memory.open("one more").newReservation().reserve(MIB)).isEqualTo(MIB);
+        assertThat(reserve(memory.open("one more").newReservation(), MIB)).isEqualTo(MIB);
     }
 
     @Test
@@ -56,7 +57,7 @@ class ResponseMemoryPoolTest {
     void reservationsShrinkBeforeTheyAreRejected() {
         ResponseMemoryPool.Account account = memory.open("a");
         List<Integer> granted = IntStream.range(0, 20)
-                .map(i -> account.newReservation().reserve(MIB))
+                .map(i -> reserve(account.newReservation(), MIB))
                 .boxed()
                 .toList();
         assertThat(granted.subList(0, 8)).containsOnly(MIB);
@@ -67,7 +68,7 @@ class ResponseMemoryPoolTest {
     void reservationIsResizedToActualSizeAndReleased() {
         ResponseMemoryPool.Account account = memory.open("a");
         ResponseMemoryPool.Reservation reservation = account.newReservation();
-        reservation.reserve(MIB);
+        reserve(reservation, MIB);
         reservation.resize(1_000);
         assertThat(memory.bytes()).isEqualTo(1_000);
         reservation.resize(3 * MIB);
@@ -85,14 +86,14 @@ class ResponseMemoryPoolTest {
     void closedAccountReleasesMemoryAndIgnoresLaterReservations() {
         ResponseMemoryPool.Account closed = memory.open("a");
         ResponseMemoryPool.Reservation read = closed.newReservation();
-        read.reserve(MIB);
+        reserve(read, MIB);
         ResponseMemoryPool.Reservation other = memory.open("a").newReservation();
-        other.reserve(MIB);
+        reserve(other, MIB);
         closed.close();
         closed.close();
         assertThat(memory.bytes()).isEqualTo(MIB);
         read.resize(2 * MIB);
-        closed.newReservation().reserve(MIB);
+        reserve(closed.newReservation(), MIB);
         read.release();
         assertThat(memory.bytes()).isEqualTo(MIB);
         other.release();
@@ -112,7 +113,7 @@ class ResponseMemoryPoolTest {
                         accounts.get(random.nextInt(5)).newReservation();
                 reservations.add(reservation);
                 try {
-                    reservation.reserve(1 + random.nextInt(MIB));
+                    reserve(reservation, 1 + random.nextInt(MIB));
                     reservations.get(random.nextInt(reservations.size())).resize(random.nextInt(2 * MIB));
                 } catch (ApiException e) {
                     reservations.remove(random.nextInt(reservations.size())).release();
@@ -138,7 +139,7 @@ class ResponseMemoryPoolTest {
                 .isInstanceOf(ApiException.class);
         assertThat(pool.bytes()).isEqualTo(BYTES_MAX / 2);
         session.user = "bob";
-        assertThat(accounts.get(127).newReservation().reserve(MIB)).isEqualTo(MIB);
+        assertThat(reserve(accounts.get(127).newReservation(), MIB)).isEqualTo(MIB);
 
         accounts.forEach(ResponseMemoryPool.Account::close);
         assertThat(pool.capacity().usage().fraction()).isZero();
@@ -148,7 +149,7 @@ class ResponseMemoryPoolTest {
     void onePrincipalMakesMemoryScarceAndItsOnlyResponseMayExceedItsShare() {
         var shared = new ResponseMemoryPool(() -> MIB, principal -> Owner.ofAccount("User:eve"));
         ResponseMemoryPool.Reservation only = shared.open("a").newReservation();
-        only.reserve(MIB);
+        reserve(only, MIB);
         assertThat(shared.isScarce()).isFalse();
         only.resize(MIB / 2);
         assertThat(shared.isScarce()).isTrue();
@@ -164,5 +165,72 @@ class ResponseMemoryPoolTest {
         account.newReservation().resize(15 * MIB);
 
         assertThatThrownBy(() -> account.newReservation().resize(15 * MIB)).isInstanceOf(ApiException.class);
+    }
+
+    private static int reserve(ResponseMemoryPool.Reservation reservation, int requested) {
+        int granted = reservation.advisedBytes(requested);
+        if (!reservation.tryReserve(granted)) {
+            throw reservation.overloaded();
+        }
+        return granted;
+    }
+
+    private static CompletableFuture<Boolean> await(ResponseMemoryPool.Account account, long bytes) {
+        return account.newReservation().await(bytes, 1_000, Long.MAX_VALUE).toCompletableFuture();
+    }
+
+    @Test
+    void smallReadsDoNotOvertakeALargeOneThatWaits() {
+        ResponseMemoryPool.Reservation sending = memory.open("a").newReservation();
+        sending.resize(110 * MIB);
+        var large = await(memory.open("b"), 15 * MIB);
+        var small = await(memory.open("c"), 1);
+        assertThat(List.of(large, small)).noneMatch(CompletableFuture::isDone);
+        assertThat(memory.isExhausted()).isTrue();
+
+        sending.release();
+
+        assertThat(List.of(large, small)).allMatch(wait -> wait.getNow(false));
+        assertThat(memory.bytes()).isEqualTo(15 * MIB + 1);
+        assertThat(memory.isExhausted()).isFalse();
+    }
+
+    @Test
+    void waitsOfAStalledConnectionAreBoundedAndDelayNoOtherOne() {
+        reserveUntilRejected("stalled");
+        ResponseMemoryPool.Account stalled = memory.open("stalled");
+        var first = stalled.newReservation().await(MIB, memory.waitingRequests().limit() / 4, Long.MAX_VALUE);
+
+        assertThat(await(stalled, MIB)).isCompletedExceptionally();
+        assertThat(await(memory.open("other"), MIB)).isCompletedWithValue(true);
+        assertThat(memory.isExhausted()).isFalse();
+        stalled.close();
+        assertThat(first).isCancelled();
+        assertThat(memory.waitingRequests().used()).isZero();
+    }
+
+    @Test
+    void expiredWaitLeavesTheQueue() {
+        memory.open("a").newReservation().resize(BYTES_MAX);
+
+        assertThat(memory.open("b")
+                        .newReservation()
+                        .await(1, 1, 0)
+                        .toCompletableFuture()
+                        .join())
+                .isFalse();
+        assertThat(memory.waitingReads()).isZero();
+    }
+
+    @Test
+    void stateOfAllConnectionsHasOneLimitAndEndsWithItsConnection() {
+        ResponseMemoryPool.Account first = memory.open("a");
+        assertThat(first.state().tryAdd(memory.connectionState().limit())).isTrue();
+        assertThat(memory.open("b").state().tryAdd(1)).isFalse();
+
+        first.close();
+        first.state().release(1);
+        assertThat(first.state().tryAdd(1)).isFalse();
+        assertThat(memory.connectionState().used()).isZero();
     }
 }

@@ -2,12 +2,15 @@ package io.millrace.requests.produce;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RecordError;
 import io.millrace.node.error.RequestError;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.requests.request.NamedPartition;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +23,8 @@ class SequenceGapsTest {
     private static final ApiError OVERLOADED = new RequestError.Overloaded("the queue", 1);
     private static final ApiError OUT_OF_ORDER = new RecordError.OutOfOrderSequence("orders", 0, 7, 1, 0);
 
-    private final SequenceGaps gaps = new SequenceGaps();
+    private final Capacity state = new Capacity("state", 1 << 20);
+    private final SequenceGaps gaps = new SequenceGaps(new StateAllowance(state, () -> Owner.NONE));
     private final List<SequencePolicy> policies = new ArrayList<>();
 
     /** Returns the error that is reported for a batch with this outcome, which is null for a success. */
@@ -111,5 +115,17 @@ class SequenceGapsTest {
         reported(0, 0, 1, null);
 
         assertThat(policies).endsWith(SequencePolicy.KAFKA, SequencePolicy.KAFKA_RESUME);
+    }
+
+    @Test
+    void gapsCountAgainstTheLimitOfTheBroker() {
+        state.add(Owner.NONE, state.limit() - SequenceGaps.GAP_BYTES);
+        reported(0, 0, 0, OVERLOADED);
+        reported(1, 0, 0, OVERLOADED);
+
+        assertThat(reported(1, 0, 1, OUT_OF_ORDER)).hasValue(OUT_OF_ORDER);
+        assertThat(policies).as("an untracked gap must not be skipped").endsWith(SequencePolicy.KAFKA);
+        reported(0, 0, 0, null);
+        assertThat(state.available(Owner.NONE)).isEqualTo(SequenceGaps.GAP_BYTES);
     }
 }

@@ -3,11 +3,14 @@ package io.millrace.requests.produce;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.requests.memory.StateAllowance;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
@@ -24,7 +27,9 @@ class TransactionNumbersTest {
     private final List<CompletableFuture<Long>> lookups = new ArrayList<>();
     private final List<Sent> sent = new ArrayList<>();
     private long nowMillis;
-    private final TransactionNumbers numbers = new TransactionNumbers(() -> nowMillis);
+    private final Capacity state = new Capacity("state", 1 << 20);
+    private final TransactionNumbers numbers =
+            new TransactionNumbers(() -> nowMillis, new StateAllowance(state, () -> Owner.NONE));
     private boolean addPartition = true;
     private int writes;
 
@@ -146,6 +151,14 @@ class TransactionNumbersTest {
         assertThat(errorOf(result)).isInstanceOf(TransactionError.ConcurrentTransactions.class);
         assertThat(sent).hasSize(1);
         completeWrite(0, 0);
+        assertThat(lookups).hasSize(3);
+    }
+
+    @Test
+    void numbersBeyondTheLimitOfTheBrokerAreNotCached() {
+        state.add(Owner.NONE, state.limit() - TransactionNumbers.ENTRY_BYTES);
+        List.of(0, 1, 0, 1).forEach(partition -> completeWrite(partition, 0));
+
         assertThat(lookups).hasSize(3);
     }
 }

@@ -3,6 +3,7 @@ package io.millrace.partition.metrics;
 import io.millrace.partition.producer.Seal;
 import io.millrace.raft.log.cache.ReplicaLog;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -12,6 +13,10 @@ import org.jspecify.annotations.Nullable;
  * threads may read. Thread-safe. Only {@link #offsets} is never stale.
  */
 public final class LoadMeter {
+    /** The leader epoch of the committed batch at an offset. */
+    private record EpochAt(long offset, int epoch) {}
+
+    private volatile @Nullable EpochAt lastEpochLookup;
     private final AtomicLong bytesIn = new AtomicLong();
     private final AtomicLong bytesOut = new AtomicLong();
     private final AtomicLong requests = new AtomicLong();
@@ -121,6 +126,16 @@ public final class LoadMeter {
     public long localStartOffset() {
         ReplicaLog opened = log;
         return opened == null || uploadedEndOffset() < 0 ? 0 : Math.max(opened.firstStoredOffset(), restoredEndOffset);
+    }
+
+    /** Returns the epoch of the batch at an offset, if that was the latest one to be looked up. */
+    public OptionalInt knownEpochAt(long offset) {
+        EpochAt last = lastEpochLookup;
+        return last != null && last.offset() == offset ? OptionalInt.of(last.epoch()) : OptionalInt.empty();
+    }
+
+    public void rememberEpochAt(long offset, int epoch) {
+        lastEpochLookup = new EpochAt(offset, epoch);
     }
 
     public RemoteReadFailures remoteFailures() {

@@ -108,10 +108,34 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             ReadMode mode,
             int zeroCopyBytesMax,
             long endOffset,
+            LoadGate gate,
             ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
         /** The end offset of a fetch that only loads remote records into the cache. Its reply has no batches. */
         public static final long PREFETCH = -1;
+
+        public Fetch(
+                long requestId,
+                long offset,
+                int maxBytes,
+                int minBytes,
+                long maxWaitMillis,
+                ReadMode mode,
+                int zeroCopyBytesMax,
+                long endOffset,
+                ActorRef<PartitionReply> replyTo) {
+            this(
+                    requestId,
+                    offset,
+                    maxBytes,
+                    minBytes,
+                    maxWaitMillis,
+                    mode,
+                    zeroCopyBytesMax,
+                    endOffset,
+                    LoadGate.OPEN,
+                    replyTo);
+        }
 
         public Fetch(
                 long requestId,
@@ -138,7 +162,17 @@ public sealed interface PartitionCommand extends ReplicaMessage {
 
         /** Returns a copy of this fetch that starts at another offset. */
         public Fetch at(long newOffset) {
-            return new Fetch(requestId, newOffset, maxBytes, minBytes, maxWaitMillis, mode, zeroCopyBytesMax, replyTo);
+            return new Fetch(
+                    requestId,
+                    newOffset,
+                    maxBytes,
+                    minBytes,
+                    maxWaitMillis,
+                    mode,
+                    zeroCopyBytesMax,
+                    Long.MAX_VALUE,
+                    gate,
+                    replyTo);
         }
 
         /** Returns a linearizable copy of this fetch. */
@@ -151,6 +185,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
                     maxWaitMillis,
                     mode.asLinearizable(),
                     zeroCopyBytesMax,
+                    Long.MAX_VALUE,
+                    gate,
                     replyTo);
         }
 

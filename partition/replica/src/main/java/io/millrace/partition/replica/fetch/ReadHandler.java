@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.fetch;
 
+import java.util.concurrent.CompletionException;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
@@ -43,6 +44,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -105,7 +107,10 @@ public final class ReadHandler {
     /** Messages that this class sends to the replica's actor, which must pass them to {@link #on}. */
     public sealed interface Internal extends ReplicaMessage {}
 
-    private record FetchRead(Fetch fetch, List<Entry> entries, @Nullable Throwable failure) implements Internal {}
+    /** A fetch whose gate has refused the records that were loaded for it. */
+    private record FetchRefused(Fetch fetch) implements Internal {}
+
+    private record FetchRead(Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
 
     private record CompactedRead(Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
 
@@ -182,6 +187,8 @@ public final class ReadHandler {
     public void on(Internal event) {
         if (event instanceof FetchRead read) {
             onFetchRead(read);
+        } else if (event instanceof FetchRefused refused) {
+            onRefused(refused.fetch());
         } else if (event instanceof CompactedRead read) {
             onCompactedRead(read);
         } else if (event instanceof RemoteRead read) {
@@ -424,7 +431,8 @@ public final class ReadHandler {
                                 : () -> onRemoteFailure(read, manifest, failure)));
     }
 
-    private void onRemoteFailure(PartitionCommand read, ManifestPointer manifest, Throwable failure) {
+    private void onRemoteFailure(PartitionCommand read, ManifestPointer manifest, Throwable thrown) {
+Throwable failure = thrown instanceof CompletionException ? Objects.requireNonNullElse(thrown.getCause(), thrown) : thrown;
         boolean damaged = failure instanceof DamagedObjectException;
         boolean lasts = failure instanceof DamagedObjectException damage && !damage.isRepairable();
         String problem = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
@@ -487,8 +495,10 @@ public final class ReadHandler {
         } else if (isNotStored(fetch.offset()) || fetch.offset() < replica.localStartOffset()) {
             readRemote(
                     fetch,
-                    (log, manifest) -> log.read(manifest, fetch.offset(), maxBytes(fetch)),
-                    read -> onRemoteBatches(fetch, read));
+                    (log, manifest) -> log.read(manifest, fetch.offset(), maxBytes(fetch))
+                            .thenApply(read ->
+                                    Optional.of(read).filter(it -> fetch.gate().admits(it.slice()))),
+                    read -> read.ifPresentOrElse(batches -> onRemoteBatches(fetch, batches), () -> onRefused(fetch)));
         } else if (fetch.offset() < replica.log().compactedEndOffset()) {
             readCompacted(fetch);
         } else if (fetch.zeroCopyBytesMax() > 0) {
@@ -518,9 +528,27 @@ public final class ReadHandler {
 
     private void readCompacted(Fetch fetch) {
         actor.pipeToSelf(
-                replica.log().readCompacted(fetch.offset(), replica.offsets().highWatermark(), maxBytes(fetch)),
-                (read, failure) ->
-                        new CompactedRead(fetch, read == null ? LogSlice.EMPTY : LogSlice.of(read), failure));
+                replica.log()
+                        .readCompacted(fetch.offset(), replica.offsets().highWatermark(), maxBytes(fetch))
+                        .thenApply(read -> afterLoad(
+                                fetch, LogSlice.of(read), batches -> new CompactedRead(fetch, batches, null))),
+                (event, failure) -> failure == null ? event : new CompactedRead(fetch, LogSlice.EMPTY, failure));
+    }
+
+    /** Runs on the thread that has loaded the batches, and returns the message for the actor. */
+    private static Internal afterLoad(Fetch fetch, LogSlice batches, Function<LogSlice, Internal> admitted) {
+        return fetch.gate().admits(batches) ? admitted.apply(batches.detached()) : new FetchRefused(fetch);
+    }
+
+    private void onRefused(Fetch fetch) {
+        respond(
+                fetch,
+                new PartitionReply.Fetched(
+                        fetch.requestId(),
+                        LogSlice.EMPTY,
+                        replica.logStartOffset(),
+                        replica.offsets().highWatermark(),
+                        replica.lastStableOffset()));
     }
 
     private void onCompactedRead(CompactedRead read) {
@@ -552,22 +580,22 @@ public final class ReadHandler {
         var started = fetch.endOffset() == Long.MAX_VALUE
                 ? replica.log().readFromOffset(fetch.offset(), toIndex, maxBytes(fetch))
                 : replica.log().readRange(fetch.offset(), fetch.endOffset(), toIndex, maxBytes(fetch));
-        var entries = started.toCompletableFuture();
-        if (entries.isDone() && !entries.isCompletedExceptionally()) {
-            onFetchRead(new FetchRead(fetch, entries.join(), null));
+        int maxBytes = maxBytes(fetch);
+        var slice = started.thenApply(entries -> LogSlice.from(entries, fetch.offset(), fetch.endOffset(), maxBytes))
+                .toCompletableFuture();
+        if (slice.isDone() && !slice.isCompletedExceptionally()) {
+            onFetchRead(new FetchRead(fetch, slice.join(), null));
         } else {
             actor.pipeToSelf(
-                    entries, (read, failure) -> new FetchRead(fetch, read == null ? List.of() : read, failure));
+                    slice.thenApply(read -> afterLoad(fetch, read, batches -> new FetchRead(fetch, batches, null))),
+                    (event, failure) -> failure == null ? event : new FetchRead(fetch, LogSlice.EMPTY, failure));
         }
     }
 
     private void onFetchRead(FetchRead read) {
         Fetch fetch = read.fetch();
         if (read.failure() == null) {
-            filterAndRespond(
-                    fetch,
-                    LogSlice.from(read.entries(), fetch.offset(), fetch.endOffset(), maxBytes(fetch)),
-                    replica.log().compactedEndOffset());
+            filterAndRespond(fetch, read.batches(), replica.log().compactedEndOffset());
         } else if (fetch.offset() < Math.max(firstLocalOffset(), replica.log().compactedEndOffset())) {
             serve(fetch); // the records were deleted or compacted during the read
         } else {

@@ -146,12 +146,16 @@ final class ShareFetchHandlers {
             data.forgottenTopicsData().forEach(topic -> topic.partitions()
                     .forEach(number -> session.partitions.remove(new SessionPartition(topic.topicId(), number))));
             if (session.partitions.size() > ShareSession.PARTITIONS_MAX) {
-                session.partitions.clear();
                 var unused = sessions.end(session, true, request.context());
                 throw new RequestError.InvalidRequest(
                                 "topics",
                                 "must have at most " + ShareSession.PARTITIONS_MAX + " partitions in a session")
                         .asException();
+            } else if (!session.tryRetain()) {
+                return sessions.end(session, true, request.context())
+                        .thenCompose(ended -> backOff(data))
+                        .thenApply(waited ->
+                                new ShareFetchResponseData().setErrorCode(Errors.SHARE_SESSION_LIMIT_REACHED.code()));
             }
             for (var topic : data.topics()) {
                 for (var one : topic.partitions()) {

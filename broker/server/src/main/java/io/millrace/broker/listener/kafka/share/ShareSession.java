@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka.share;
 
+import io.millrace.requests.memory.StateAllowance;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -9,6 +10,9 @@ final class ShareSession {
     static final int OPEN_EPOCH = 0;
     static final int CLOSE_EPOCH = -1;
     static final int PARTITIONS_MAX = 20_000;
+
+    /** The approximate heap size of one partition. */
+    private static final int PARTITION_BYTES = 96;
 
     final String group;
     final String memberId;
@@ -27,7 +31,14 @@ final class ShareSession {
      */
     private int nextEpoch = OPEN_EPOCH;
 
-    ShareSession(String group, String memberId, long id) {
+    /** That of the connection which has opened the session. */
+    private final StateAllowance allowance;
+
+    private long chargedBytes;
+    private boolean ended;
+
+    ShareSession(String group, String memberId, long id, StateAllowance allowance) {
+        this.allowance = allowance;
         this.group = group;
         this.memberId = memberId;
         this.id = id;
@@ -40,5 +51,25 @@ final class ShareSession {
         }
         nextEpoch = nextEpoch == Integer.MAX_VALUE ? 1 : nextEpoch + 1;
         return Errors.NONE;
+    }
+
+    /** Charges the partitions to the broker's limit. If it returns false, the session must end. */
+    synchronized boolean tryRetain() {
+        long growth = (long) partitions.size() * PARTITION_BYTES - chargedBytes;
+        if (growth <= 0) {
+            return true;
+        } else if (ended || !allowance.tryAdd(growth)) {
+            return false;
+        }
+        chargedBytes += growth;
+        return true;
+    }
+
+    /** Drops the partitions, because the connection may refer to this session for longer. Idempotent. */
+    synchronized void release() {
+        ended = true;
+        partitions.clear();
+        allowance.release(chargedBytes);
+        chargedBytes = 0;
     }
 }

@@ -41,7 +41,11 @@ final class ShareSessionCache {
         long newId = ThreadLocalRandom.current().nextLong() | 1;
         ShareSession session = sessions.compute(
                 key(group, memberId, caller),
-                (key, previous) -> new ShareSession(group, memberId, previous == null ? newId : previous.id));
+                (key, previous) -> new ShareSession(
+                        group,
+                        memberId,
+                        previous == null ? newId : previous.id,
+                        request.responseMemory().state()));
         // End the connection's previous session only now. If it was this member's, it is replaced and keeps its leases.
         Optional.ofNullable(request.connectionState().get(Opened.class)).ifPresent(Opened::onClosed);
         request.connectionState().put(new Opened(() -> end(session, true, caller)));
@@ -54,6 +58,7 @@ final class ShareSessionCache {
 
     /** Releases the records of a session, unless it has ended or was replaced. */
     CompletionStage<Void> end(ShareSession session, boolean disconnected, RequestContext caller) {
+        session.release();
         var member = new ShareSubscriber(session.group, session.memberId, "", List.of(), session.id);
         // A member can reconnect and open a session before its old connection is seen to close. Both sessions have the
         // same id, so ending the old one would release the leases of the new one.
