@@ -22,6 +22,7 @@ import io.millrace.requests.health.FileDescriptors;
 import io.millrace.requests.health.Finding;
 import io.millrace.requests.health.HealthMonitor;
 import io.millrace.requests.health.HealthService;
+import io.millrace.requests.health.OverloadHealth;
 import io.millrace.requests.health.Problem;
 import io.millrace.requests.health.Readiness;
 import io.millrace.requests.health.StandbyHealth;
@@ -63,11 +64,13 @@ final class ApiWiring {
         this.coordinators = coordinators;
         this.lags =
                 GroupLagCache.of(coordinators.groups.as(Owner.NONE), node::isLedLocally, NodeWiring::monotonicMillis);
-        this.health = startHealthChecks();
+        OverloadHealth overload = new OverloadHealth(settings.brokerId());
+        this.health = startHealthChecks(overload);
         this.apis = Apis.create(node.liveSettings, newBackend(), ClientDispatchers.requests(context.getSystem()));
         resources.metrics.requests().registerAuthenticationFailures(ClusterAuthenticator.MECHANISMS);
         registerGauges();
         registerCapacities();
+        OverloadMonitoring.register(overload, resources, apis.responseMemory());
     }
 
     private Apis.Backend newBackend() {
@@ -139,7 +142,7 @@ final class ApiWiring {
                         failures));
     }
 
-    private HealthService startHealthChecks() {
+    private HealthService startHealthChecks(OverloadHealth overload) {
         ClockMonitor.connect(
                 context.spawn(ClockMonitor.create(settings.brokerId(), node.clocks), "clock-watch"),
                 PeerMessaging.of(context.getSystem()));
@@ -169,6 +172,7 @@ final class ApiWiring {
         StandbyHealth standby = new StandbyHealth(copierReports);
         checks.add(() -> standby.findings(node.metadata.current().role(), NodeWiring.monotonicMillis()));
         checks.add(() -> tls.findings(Instant.now()));
+        checks.add(() -> overload.findings(NodeWiring.monotonicMillis()));
         checks.add(() -> coordinators.routes.load().denied().stream()
                 .map(name -> new Finding(Problem.ROUTE_NOT_AUTHORIZED, "route " + name, "its owner lacks a right"))
                 .toList());
@@ -196,6 +200,8 @@ final class ApiWiring {
         registry.register(apis.schemas()::backlog);
         Stream<Capacity> ofApis = Stream.of(
                 apis.responseMemory().capacity(),
+                apis.responseMemory().waitingRequests(),
+                apis.responseMemory().connectionState(),
                 apis.fetch().capacity(),
                 apis.leaderReads().capacity(),
                 apis.consume().capacity(),

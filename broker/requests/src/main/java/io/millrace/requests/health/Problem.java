@@ -133,6 +133,15 @@ public enum Problem {
             Severity.WARNING,
             "At least 80% of a limit, or of one principal's fair share of it, is in use. Delete what is no longer"
                     + " needed, or stop the client that holds it (see docs/reference/fair-shares.md)."),
+    LOAD_SHED(
+            Severity.WARNING,
+            "Clients send or request more than this broker can handle, so it delays or refuses their requests."
+                    + " Reduce the load, set quotas, add brokers, or raise the limit that is named"
+                    + " (see docs/guides/troubleshooting.md). The problem clears within 30 seconds after the overload."),
+    DISK_SLOW(
+            Severity.WARNING,
+            "Check that broker's disk, its kernel log and other programs that use the disk. Writes that need this"
+                    + " broker are slow. It withdraws if an operation exceeds millrace.cluster.stall-timeout."),
     CONNECTION_LIMIT_REACHED(
             Severity.WARNING,
             "The port rejects new connections until others close. Find the clients that hold them (the broker's"

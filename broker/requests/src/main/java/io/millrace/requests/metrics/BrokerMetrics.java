@@ -140,6 +140,10 @@ public final class BrokerMetrics implements AutoCloseable {
         return clientPort;
     }
 
+    public OverloadMeters overload() {
+        return new OverloadMeters(registry);
+    }
+
     /** Registers and returns the counter of the coordinator records that cannot be replayed for a reason. */
     public Counter unreadableCoordinatorRecords(String reason) {
         return Counter.builder("millrace.coordinator.unreadable.records")

@@ -140,6 +140,12 @@ public final class RequestMeters implements RequestListener {
         errors.computeIfAbsent(reason, this::registerErrorCounter).increment();
     }
 
+    /** Returns how often an error has been returned to clients. */
+    public long errorCount(String reason) {
+        LongAdder count = errors.get(reason);
+        return count == null ? 0 : count.sum();
+    }
+
     public Traffic traffic() {
         var latency = produce.takeSnapshot();
         return new Traffic(

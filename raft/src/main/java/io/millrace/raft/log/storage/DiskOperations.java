@@ -6,6 +6,7 @@ import java.nio.channels.WritableByteChannel;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The disk operations that are in progress on a broker, from which a monitor learns that the disk hangs. An operation
@@ -29,8 +30,13 @@ public final class DiskOperations {
 
         long observedSequence;
         long observedMillis;
+        long slowSequence;
     }
 
+    /** An operation of one second reaches this age, although the periodic observations miss its start and its end. */
+    private static final long SLOW_AGE_MILLIS = 600;
+
+    private final AtomicLong slowOperations = new AtomicLong();
     private final Queue<Slot> slots = new ConcurrentLinkedQueue<>();
 
     @SuppressWarnings("ThreadLocalUsage") // Several brokers can share a process.
@@ -73,9 +79,18 @@ public final class DiskOperations {
                 slot.observedMillis = nowMillis;
             } else if (sequence % 2 == 1) {
                 ageMillis = Math.max(ageMillis, nowMillis - slot.observedMillis);
+                if (nowMillis - slot.observedMillis >= SLOW_AGE_MILLIS && slot.slowSequence != sequence) {
+                    slot.slowSequence = sequence;
+                    slowOperations.incrementAndGet();
+                }
             }
         }
         return ageMillis;
+    }
+
+    /** Returns how many operations of about a second or more {@link #oldestAgeMillis} has seen. */
+    public long slowOperations() {
+        return slowOperations.get();
     }
 
     /** Returns a view of the storage in which every call is an operation. */

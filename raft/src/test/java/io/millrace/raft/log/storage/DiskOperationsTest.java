@@ -18,5 +18,6 @@ class DiskOperationsTest {
 
         assertThat(operations.oldestAgeMillis(6_000)).isZero();
         assertThat(operations.oldestAgeMillis(9_000)).isZero();
+        assertThat(operations.slowOperations()).isOne();
     }
 }

@@ -95,6 +95,11 @@ public final class ProgressMonitor implements AutoCloseable {
         return all;
     }
 
+    /** Returns how many disk operations have taken about a second or more. */
+    public long slowDiskOperations() {
+        return sources.operations.slowOperations();
+    }
+
     private void probeDisk() {
         try {
             sources.operations.run(sources.directory::probe);
