@@ -291,8 +291,12 @@ class AttackTest {
                 .toByteArray());
         GrpcConnection grpc = attacker.grpc(VICTIM).withoutWindow();
 
+        List<Call> calls = new ArrayList<>();
         for (int i = 0; i < 150; i++) {
-            awaitHeaders(grpc, grpc.request("MessageService/Fetch", request));
+            calls.add(grpc.request("MessageService/Fetch", request));
+        }
+        for (Call call : calls) { // Those beyond the connection's share wait for memory before they fail.
+            awaitHeaders(grpc, call);
         }
 
         assertHeapIsBoundedAndClientsAreServed();
@@ -426,6 +430,9 @@ class AttackTest {
         }
 
         connections.get(0).awaitClosed();
+        Await.until(
+                "the health page reports the evictions",
+                () -> cluster.page(VICTIM, "/api/v1/health").toString().contains("LOAD_SHED"));
         Await.until("the receive memory is in use", () -> cluster.metric(CLIENT_RECEIVE_BYTES) > RECEIVE_BYTES_MAX / 2);
         cluster.assertProducersAreServed();
         assertThat(cluster.metric(CLIENT_RECEIVE_BYTES)).isLessThanOrEqualTo(RECEIVE_BYTES_MAX);
