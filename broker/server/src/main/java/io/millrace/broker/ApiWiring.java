@@ -25,6 +25,7 @@ import io.millrace.requests.health.HealthService;
 import io.millrace.requests.health.Problem;
 import io.millrace.requests.health.Readiness;
 import io.millrace.requests.health.StandbyHealth;
+import io.millrace.requests.health.StorageHealth;
 import io.millrace.requests.health.TieringHealth;
 import io.millrace.requests.memory.ResponseMemoryPool;
 import io.millrace.requests.metrics.BrokerGauges;
@@ -166,6 +167,8 @@ final class ApiWiring {
                 node.tiering.storeProblem(),
                 node.tiering.leaders(),
                 node.ledPartitions));
+        checks.add(() -> StorageHealth.findings(
+                node.metadata.current(), node.liveness::isAlive, node.openLogs.dataLosses(), node.orphans.orphans()));
         StandbyHealth standby = new StandbyHealth(copierReports);
         checks.add(() -> standby.findings(node.metadata.current().role(), NodeWiring.monotonicMillis()));
         checks.add(() -> tls.findings(Instant.now()));

@@ -9,6 +9,7 @@ import io.millrace.node.config.ExposureCheck;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.StartupException;
 import io.millrace.protocol.Version;
+import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.requests.health.FileDescriptors;
 import io.millrace.requests.health.MemoryLimit;
 import io.millrace.requests.health.Readiness;
@@ -35,8 +36,8 @@ public final class Broker implements AutoCloseable {
     /** Shutdown reason: the configuration conflicts with the cluster that the broker found. */
     record Misconfiguration(String reason) implements CoordinatedShutdown.Reason {}
 
-    /** Shutdown reason: an essential write failed because the disk is full, and all files must be reopened. */
-    record OutOfSpace(String operation) implements CoordinatedShutdown.Reason {}
+    /** Shutdown reason: an essential write has failed, and all files must be reopened. */
+    record DiskError(String operation) implements CoordinatedShutdown.Reason {}
 
     /** Shutdown reason: a detached broker restarts. */
     record Rejoin() implements CoordinatedShutdown.Reason {}
@@ -61,13 +62,15 @@ public final class Broker implements AutoCloseable {
             /** The broker was detached from the Akka cluster, and has stopped gracefully in order to rejoin. */
             REJOINING,
             /** The disk was full, and the broker could not continue without writing. */
-            OUT_OF_SPACE;
+            OUT_OF_SPACE,
+            /** A write to the journal or to the metadata log failed for another reason. */
+            DISK_ERROR;
 
             /**
-             * Returns whether the broker can rejoin the cluster after a restart, provided that its disk has free space.
+             * Returns whether the broker can rejoin the cluster after a restart, provided that its disk works.
              */
             public boolean isRestartable() {
-                return this == REJOINING || this == OUT_OF_SPACE;
+                return this == REJOINING || this == OUT_OF_SPACE || this == DISK_ERROR;
             }
         }
     }
@@ -171,8 +174,10 @@ public final class Broker implements AutoCloseable {
         if (reason.isPresent() && reason.get() instanceof Misconfiguration conflict) {
             return new Termination(Termination.Kind.MISCONFIGURED, conflict.reason());
         }
-        if (reason.isPresent() && reason.get() instanceof OutOfSpace full) {
-            return new Termination(Termination.Kind.OUT_OF_SPACE, "The disk is full: " + full.operation());
+        if (reason.isPresent() && reason.get() instanceof DiskError error) {
+            return OutOfSpace.matchesMessage(error.operation())
+                    ? new Termination(Termination.Kind.OUT_OF_SPACE, "The disk is full: " + error.operation())
+                    : new Termination(Termination.Kind.DISK_ERROR, "The disk has failed: " + error.operation());
         }
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.actorSystemTerminateReason())) {
             return new Termination(

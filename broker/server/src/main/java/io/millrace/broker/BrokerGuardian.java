@@ -34,7 +34,7 @@ import io.millrace.partition.replica.remote.TieringCheck;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.OutOfSpace;
-import io.millrace.raft.runtime.JournalOutOfSpace;
+import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.requests.Apis;
 import io.millrace.requests.health.HealthService;
 import io.millrace.requests.health.Readiness;
@@ -59,7 +59,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private record MetadataChanged(MetadataView.State state) implements Command {}
 
-    private record DiskFull(String problem) implements Command {}
+    private record StorageFailed(String problem) implements Command {}
 
     private record RegistrationEnded(Registrar.Outcome outcome) implements Command {}
 
@@ -140,8 +140,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         context.getSystem()
                 .eventStream()
                 .tell(new EventStream.Subscribe<>(
-                        JournalOutOfSpace.class,
-                        context.messageAdapter(JournalOutOfSpace.class, full -> new DiskFull(full.problem()))));
+                        StorageFailure.class,
+                        context.messageAdapter(StorageFailure.class, failure -> new StorageFailed(failure.problem()))));
     }
 
     private void bindListeners(Apis backend) {
@@ -189,7 +189,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .onMessage(RegistrationEnded.class, this::onRegistrationEnded)
                 .onMessageEquals(Tick.TIERING_CHECK, this::onTieringCheck)
                 .onMessage(Tick.class, this::onApplyRetention)
-                .onMessage(DiskFull.class, full -> shutDown(new Broker.OutOfSpace(full.problem())))
+                .onMessage(StorageFailed.class, failed -> shutDown(new Broker.DiskError(failed.problem())))
                 .build();
     }
 
@@ -257,7 +257,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         if (state.failure().isPresent()) {
             String problem = state.failure().get();
             return OutOfSpace.matchesMessage(problem)
-                    ? shutDown(new Broker.OutOfSpace(problem))
+                    ? shutDown(new Broker.DiskError(problem))
                     : refuseToRun("this broker's replica of the cluster's metadata has failed: " + problem);
         }
         ClusterMetadata metadata = state.metadata();

@@ -27,6 +27,7 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.replicas.LocalReplicaHost;
+import io.millrace.node.replicas.OrphanedReplicaCleaner;
 import io.millrace.node.replicas.ReplicaManager;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.LeaderDirectory;
@@ -93,6 +94,7 @@ final class NodeWiring {
     final LedPartitions ledPartitions = new LedPartitions();
     final DiskReport diskReport = new DiskReport();
     final OpenLogs openLogs;
+    final OrphanedReplicaCleaner orphans;
     final ClusterClock clocks = new ClusterClock(System::currentTimeMillis, NodeWiring::monotonicMillis);
     final CacheBudget caches;
     final CompactionScheduler compaction;
@@ -126,7 +128,9 @@ final class NodeWiring {
         this.liveSettings = new LiveSettings(settings, () -> metadata.current().brokerSettings());
         this.topics = new TopicLookup(metadata::current, resources.readiness);
 
-        this.openLogs = new OpenLogs(resources.redoLog);
+        this.openLogs = new OpenLogs(Optional.of(resources.redoLog), Optional.of(resources.replicaTable));
+        this.orphans =
+                new OrphanedReplicaCleaner(resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs);
         this.caches = new CacheBudget(settings.cache());
         this.compaction = new CompactionScheduler(
                 settings.compaction(),
@@ -217,7 +221,7 @@ final class NodeWiring {
                         replicas.openQueue(),
                         leaderDirectory,
                         controller,
-                        resources.dataDirectory.replicas(),
+                        orphans,
                         context.getSystem().dispatchers().lookup(logDispatcher())),
                 REPLICA_MANAGER);
     }
@@ -268,7 +272,11 @@ final class NodeWiring {
 
     private ReplicaContext replicaContext(PeerRouter router) {
         return new ReplicaContext(
-                Disk.in(resources.dataDirectory.replicas(), diskReport::space, resources.diskOperations::track),
+                Disk.in(
+                        resources.dataDirectory.replicas(),
+                        diskReport::space,
+                        resources.progress::isDiskFailing,
+                        resources.diskOperations::track),
                 openLogs,
                 ledPartitions,
                 settings.raft(),

@@ -18,9 +18,10 @@ import io.millrace.node.security.audit.AuditLog;
 import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.NativeLibraries;
-import io.millrace.raft.journal.JournalFsyncListener;
+import io.millrace.raft.journal.JournalListener;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.storage.DiskOperations;
+import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.transport.PeerId;
 import io.millrace.raft.transport.PeerMessaging;
 import io.millrace.requests.health.Readiness;
@@ -40,6 +41,7 @@ final class ProcessResources implements AutoCloseable {
     final AuditOutput auditOutput;
     final AuditLog audit;
     final ProgressMonitor progress;
+    final ReplicaTable replicaTable;
     final RedoLog redoLog;
     final BrokerTiering tiering;
     final DiskOperations diskOperations = new DiskOperations();
@@ -72,8 +74,10 @@ final class ProcessResources implements AutoCloseable {
             earlyProbes.start(settings, dataDirectory, tls); // starts the bootstrap delay, so slow steps belong below
             this.metrics = new BrokerMetrics(settings.metricsTopicsMax());
             closers.push(metrics::close);
-            this.redoLog =
-                    dataDirectory.startRedoLog(settings.redoLogBytes(), metrics.replicas()::fsynced, diskOperations);
+            this.replicaTable = dataDirectory.startReplicaTable(diskOperations);
+            closers.push(replicaTable::close);
+            this.redoLog = dataDirectory.startRedoLog(
+                    replicaTable, settings.redoLogBytes(), metrics.replicas()::fsynced, diskOperations);
             closers.push(redoLog::close);
             metrics.registerRedoLog(redoLog);
             this.auditOutput = AuditOutput.open(settings.security().auditFile());
@@ -111,7 +115,7 @@ final class ProcessResources implements AutoCloseable {
                 management,
                 bootstrap,
                 listeners.limits(),
-                new JournalFsyncListener(metrics::recordJournalFsync, diskOperations));
+                new JournalListener(metrics::recordJournalFsync, diskOperations, replicaTable));
         return tls().map(
                         tls -> setup.and(ArteryTls.setup(tls, listeners.limits().clusterHandshakes())))
                 .orElse(setup);

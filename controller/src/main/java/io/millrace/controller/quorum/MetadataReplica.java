@@ -14,6 +14,7 @@ import io.millrace.common.serialization.JacksonSerializable;
 import io.millrace.common.serialization.SerialName;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.partition.replica.LeadershipTransfer;
 import io.millrace.partition.replica.PendingStatusRequests;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -29,9 +30,9 @@ import io.millrace.raft.message.ReadOutcome;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Role;
-import io.millrace.raft.runtime.JournalOutOfSpace;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.RaftEvent;
+import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.raft.snapshot.Snapshot;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -363,6 +364,10 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         } else if (event instanceof RaftEvent.Quarantined) {
             restartsOnTermination = true;
         } else if (event instanceof RaftEvent.Failed failed) {
+            if (failed.ioError() && log != null) { // If the log has never opened, a restart would not help.
+                new StorageFailure("the metadata replica " + failed.problem())
+                        .publish(getContext().getSystem());
+            }
             return fail(failed.problem(), null);
         } else if (!(event instanceof RaftEvent.Appended
                 || event instanceof RaftEvent.Truncated
@@ -448,7 +453,12 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     }
 
     private void apply(Entry entry) {
-        state.applyEntry(entry).ifPresent(result -> proposals.onApplied(entry, result));
+        state.applyEntry(entry).ifPresent(result -> {
+            if (result instanceof MetadataResult.TopicDeleted deleted) {
+                view.recordDeletion(deleted.topicId(), deleted.name());
+            }
+            proposals.onApplied(entry, result);
+        });
     }
 
     /**
@@ -529,7 +539,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     // Termination
 
     private Behavior<ReplicaMessage> onRaftFailed(ChildFailed failed) {
-        JournalOutOfSpace.publishIfOutOfSpace(failed.getCause(), getContext().getSystem());
+        StorageFailure.publishIfJournalFailed(failed.getCause(), getContext().getSystem());
         return onRaftTerminated();
     }
 

@@ -2,7 +2,9 @@ package io.millrace.controller.quorum;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.metadata.ClusterMetadata;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -17,6 +19,12 @@ public final class MetadataView {
      * @param failure why the view has stopped updating; empty while the replica is healthy
      */
     public record State(ClusterMetadata metadata, boolean caughtUp, Optional<String> failure) {}
+
+    /** About as many as a metadata log of the default size can hold. */
+    private static final int DELETIONS_MAX = 30_000;
+
+    /** The names of the most recently deleted topics by their id, the oldest first. */
+    private final Map<Long, String> deletions = new LinkedHashMap<>();
 
     private final Set<ActorRef<State>> subscribers = new LinkedHashSet<>();
     private volatile State state = new State(ClusterMetadata.EMPTY, false, Optional.empty());
@@ -39,6 +47,22 @@ public final class MetadataView {
 
     public Optional<String> failure() {
         return state.failure();
+    }
+
+    /** Records that the replica has applied the deletion of a topic. Call it before that state is published. */
+    public synchronized void recordDeletion(long topicId, String name) {
+        deletions.put(topicId, name);
+        if (deletions.size() > DELETIONS_MAX) {
+            deletions.remove(deletions.keySet().iterator().next());
+        }
+    }
+
+    /**
+     * Returns the name of the topic with this id, if this process has applied the entry that deleted it. A snapshot does
+     * not list deleted topics, so the result is empty for a deletion that arrived as a part of one.
+     */
+    public synchronized Optional<String> deletedTopic(long topicId) {
+        return Optional.ofNullable(deletions.get(topicId));
     }
 
     /**

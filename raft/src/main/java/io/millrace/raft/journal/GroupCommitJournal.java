@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import org.iq80.leveldb.WriteBatch;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.FutureConverters;
 
@@ -36,6 +37,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     private final CompletableFuture<LevelDb> db = new CompletableFuture<>();
 
     private final GroupCommit commits;
+    private final Optional<JournalListener> listener;
 
     /**
      * Loads LevelDB's native library now instead of at its first use.
@@ -63,15 +65,17 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
             db.completeExceptionally(
                     new IOException("cannot open the journal in " + directory + ": " + e.getMessage(), e));
         }
-        Consumer<Runnable> observer = context()
-                .system()
-                .settings()
-                .setup()
-                .get(JournalFsyncListener.class)
-                .<Consumer<Runnable>>map(listener -> listener::observe)
-                .orElse(Runnable::run);
-        this.commits =
-                new GroupCommit(changes -> observer.accept(() -> db.join().write(changes)), blocking);
+        this.listener = context().system().settings().setup().get(JournalListener.class);
+        this.commits = new GroupCommit(this::write, blocking);
+    }
+
+    private void write(Consumer<WriteBatch> changes) {
+        Runnable write = () -> db.join().write(changes);
+        try {
+            listener.ifPresentOrElse(present -> present.observe(write), write);
+        } catch (RuntimeException e) {
+            throw new JournalWriteException(e);
+        }
     }
 
     @Override
@@ -96,7 +100,13 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         }
         CompletionStage<Iterable<Optional<Exception>>> written = commits.write(
                         batch -> rows.forEach(row -> batch.put(row.getKey(), row.getValue())))
-                .thenApply(done -> List.of());
+                .thenApplyAsync(
+                        done -> {
+                            listener.ifPresent(present -> writes.forEach(
+                                    write -> present.onDurable(write.persistenceId(), write.highestSequenceNr())));
+                            return List.of();
+                        },
+                        blocking);
         return FutureConverters.asScala(written);
     }
 

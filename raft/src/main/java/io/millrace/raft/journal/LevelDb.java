@@ -4,6 +4,7 @@ import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -34,6 +35,10 @@ final class LevelDb implements AutoCloseable {
 
     /** The text that identifies corruption in LevelDB's error messages. */
     private static final String CORRUPTION = "Corruption";
+
+    /** LevelDB reports a missing manifest, and a read beyond the end of a shortened table, as ordinary I/O errors. */
+    private static final List<String> DAMAGE_MESSAGES =
+            List.of(CORRUPTION, "No such file or directory", ".sst: Invalid argument");
 
     private static final ReadOptions VERIFY_CHECKSUMS = new ReadOptions().verifyChecksums(true);
     private static final WriteOptions SYNC = new WriteOptions().sync(true);
@@ -73,13 +78,14 @@ final class LevelDb implements AutoCloseable {
 
     /**
      * Opens the database. If even one row is corrupt, moves the database aside and creates an empty one. Replicas
-     * detect the loss by comparing the journal with their logs.
+     * detect the loss by comparing the journal with the replica table and with their logs.
      */
     static LevelDb openOrRecreate(File directory) throws IOException {
         try {
             return openAndVerify(directory);
         } catch (IOException | RuntimeException e) {
-            if (!String.valueOf(e.getMessage()).contains(CORRUPTION)) {
+            if (!directory.isDirectory()
+                    || DAMAGE_MESSAGES.stream().noneMatch(String.valueOf(e.getMessage())::contains)) {
                 throw e;
             }
             File backup = new File(directory.getPath() + "-damaged-" + System.currentTimeMillis());

@@ -3,6 +3,7 @@ package io.millrace.raft.log;
 import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.log.table.LogBound;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -20,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * would violate this is not installed. Before the Raft log's start moves past the end of the file, by prefix truncation
  * or reset, the file is deleted. So a caller that wants to keep the records must install a file that covers them first.
  *
- * <p>An empty marker file records that a compacted log exists, so that its loss is detected as corruption.
+ * <p>An empty marker file records that a compacted log exists, so that its loss is detected as corruption. The
+ * replica table records it too, in case both files are lost.
  */
 public final class CompactedLogStore {
     /** The name of the compacted log's file. */
@@ -36,6 +38,7 @@ public final class CompactedLogStore {
     private static final AtomicLong PENDING_NUMBERS = new AtomicLong();
 
     private final Storage storage;
+    private final LogBound bound;
     private volatile Optional<CompactedLogSummary> summary = Optional.empty();
     private long raftStartOffset;
     /** Incremented whenever the file is replaced or deleted. */
@@ -46,21 +49,25 @@ public final class CompactedLogStore {
 
     private boolean closed;
 
-    private CompactedLogStore(Storage storage, long raftStartOffset) {
+    private CompactedLogStore(Storage storage, long raftStartOffset, LogBound bound) {
+        this.bound = bound;
         this.storage = storage;
         this.raftStartOffset = raftStartOffset;
     }
 
     /** Deletes pending files and checks the invariant. The directory must have been synced. */
-    static CompactedLogStore recover(Storage storage, long raftStartOffset) throws IOException {
-        CompactedLogStore store = new CompactedLogStore(storage, raftStartOffset);
+    static CompactedLogStore recover(Storage storage, LogView raftLog, LogBound bound) throws IOException {
+        long raftStartOffset = raftLog.logStartOffset();
+        CompactedLogStore store = new CompactedLogStore(storage, raftStartOffset, bound);
         List<String> names = storage.list();
         for (String name : names) {
             if (name.endsWith(PENDING_SUFFIX)) {
                 storage.delete(name);
             }
         }
-        if (names.contains(FILE) || names.contains(MARKER)) {
+        if (names.contains(FILE)
+                || names.contains(MARKER)
+                || (raftStartOffset > 0 && bound.requiresCompactedLog(raftLog.last()))) {
             try (CompactedLog log = store.openFile()) {
                 if (log.summary().endOffset() < raftStartOffset) {
                     throw new LogCorruptedException(
@@ -74,6 +81,7 @@ public final class CompactedLogStore {
                 store.summary = Optional.of(log.summary());
             }
         }
+        bound.setHasCompactedLog(store.summary.isPresent());
         return store;
     }
 
@@ -123,6 +131,7 @@ public final class CompactedLogStore {
         storage.rename(pending.name, FILE);
         storage.syncDirectory();
         createMarker();
+        bound.setHasCompactedLog(true);
         summary = Optional.of(next);
         return true;
     }
@@ -156,6 +165,7 @@ public final class CompactedLogStore {
     }
 
     private void delete() throws IOException {
+        bound.beforeCompactedLogIsDeleted();
         generation++;
         summary = Optional.empty();
         mayExist = true;

@@ -13,6 +13,7 @@ import io.millrace.raft.log.segment.SegmentWriter;
 import io.millrace.raft.log.segment.SparseIndex;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Invariant;
@@ -30,7 +31,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
@@ -57,6 +57,7 @@ public final class SegmentedLog implements Closeable {
     private final LogRecovery recovery;
     private final LogReader reader;
     private final RedoLog.@Nullable Handle redo;
+    private final LogBound bound;
     private final CompactedLogStore compacted;
     private final ReentrantLock lock = new ReentrantLock();
 
@@ -92,13 +93,21 @@ public final class SegmentedLog implements Closeable {
             LogSettings settings,
             OffsetReader offsets,
             LongSupplier salts,
-            RedoLog.@Nullable Handle redo)
+            RedoLog.@Nullable Handle redo,
+            LogBound bound)
             throws IOException {
         if (redo != null) {
             redo.barrier(); // Recovery may truncate the log.
         }
+        // A new log replaces one that was deleted, quarantined or lost, which the caller has journaled. This follows
+        // the
+        // barrier, because an append of the old log that was still in the redo log's queue would raise the row again.
+        if (bound.hasEntries() && !exists(storage)) {
+            bound.beforeTruncationTo(LogPosition.ZERO);
+        }
 
         this.redo = redo;
+        this.bound = bound;
         this.storage = storage;
         this.settings = settings;
         this.offsets = offsets;
@@ -110,7 +119,8 @@ public final class SegmentedLog implements Closeable {
         this.indexedEnd = recovered.indexedEnd();
         this.reader = new LogReader(storage, settings, offsets, () -> this.view);
         try {
-            this.compacted = CompactedLogStore.recover(storage, view.logStartOffset());
+            this.compacted = CompactedLogStore.recover(storage, view, bound);
+            bound.onRecovered(storage, view.last());
         } catch (IOException | RuntimeException e) {
             writer.close();
             throw e;
@@ -126,17 +136,22 @@ public final class SegmentedLog implements Closeable {
         return open(storage, settings, offsets, SALTS::nextLong);
     }
 
-    /** Opens a log that can share fsyncs through a redo log, if one is given. */
+    /**
+     * Opens a log of a running broker.
+     *
+     * @param redo lets the log share fsyncs with others, unless it is null
+     * @param bound the log's row in the replica table. A log that ends before it opens, but gets a {@code LossMark}.
+     */
     public static SegmentedLog openShared(
-            Storage storage, LogSettings settings, OffsetReader offsets, RedoLog.@Nullable Handle redo)
+            Storage storage, LogSettings settings, OffsetReader offsets, RedoLog.@Nullable Handle redo, LogBound bound)
             throws IOException {
-        return new SegmentedLog(storage, settings, offsets, SALTS::nextLong, redo);
+        return new SegmentedLog(storage, settings, offsets, SALTS::nextLong, redo, bound);
     }
 
     /** Opens the log with a given source of segment salts, which makes simulations deterministic. */
     static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
             throws IOException {
-        return new SegmentedLog(storage, settings, offsets, salts, null);
+        return new SegmentedLog(storage, settings, offsets, salts, null, LogBound.NONE);
     }
 
     /** Returns whether the directory contains a log. A log whose deletion has started does not count. */
@@ -282,13 +297,12 @@ public final class SegmentedLog implements Closeable {
                     || position + bytes > settings.segmentBytes()) {
                 return Optional.empty();
             }
-            long lastIndex = previousIndex + entries.size();
-            CompletableFuture<Void> logged = new CompletableFuture<>();
-            CompletableFuture<Void> durable = logged.thenRun(() -> onLogged(previousIndex, lastIndex));
+            LogPosition last = entries.get(entries.size() - 1).position();
+            CompletableFuture<Void> durable = new CompletableFuture<>();
             validateAndModify(() -> nextOffsetsOf(entries), nextOffsets -> {
                 List<Payload> frames = addFrames(entries, nextOffsets);
                 publish(view.segments());
-                shared.append(writer, position, frames, logged);
+                shared.append(writer, position, frames, () -> onLogged(previousIndex, last), durable);
             });
             boolean isWriteDue = collectedBytes + bytes >= shared.segmentWriteBytes();
             collectedBytes = isWriteDue ? 0 : collectedBytes + bytes;
@@ -298,12 +312,17 @@ public final class SegmentedLog implements Closeable {
         }
     }
 
-    /** Runs in the order of the appends, and never after a truncation of their entries, whose barrier waits for it. */
-    private void onLogged(long previousIndex, long lastIndex) {
+    /**
+     * Returns whether a shared append that has reached the redo log is durable, which needs all earlier ones to be.
+     * Runs in the order of the appends, and never after a truncation of their entries, whose barrier waits for it.
+     */
+    private boolean onLogged(long previousIndex, LogPosition last) {
         if (durableIndex.get() < previousIndex) {
-            throw new CompletionException(new IOException("an earlier append has not reached the redo log"));
+            return false;
         }
-        durableIndex.accumulateAndGet(lastIndex, Math::max);
+        durableIndex.accumulateAndGet(last.index(), Math::max);
+        bound.onLogged(last);
+        return true;
     }
 
     /** Writes the shared appends to their segment, which frees their memory. Further ones can arrive meanwhile. */
@@ -463,6 +482,7 @@ public final class SegmentedLog implements Closeable {
         LogPosition start = snapshot.position();
         modify(() -> {
             cancelRedoRecords();
+            bound.beforeTruncationTo(start);
             compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
             // Publish an empty log to readers before deleting any file.
             Segment empty = new Segment(new SegmentHeader(start, snapshot.nextOffset(), 0));
@@ -476,6 +496,7 @@ public final class SegmentedLog implements Closeable {
             writer = fresh.writer();
             view = viewOf(fresh, view.truncationEpoch());
             durableIndex.set(start.index());
+            bound.onFlushed(start);
             indexedEnd = 0;
             reader.closeFiles();
         });
@@ -714,6 +735,7 @@ public final class SegmentedLog implements Closeable {
         writer.truncateToEnd();
         writer.fsync();
         durableIndex.set(sealed.last().index());
+        bound.onFlushed(sealed.last());
         writeIndex(sealed);
         writer.close();
         writer = recovery.createSegment(sealed.last(), sealed.nextOffset());
@@ -739,6 +761,7 @@ public final class SegmentedLog implements Closeable {
             }
             durableIndex.set(last);
         }
+        bound.onFlushed(view.last());
         unflushedBytes = 0;
     }
 
@@ -775,6 +798,7 @@ public final class SegmentedLog implements Closeable {
                         shortened.last().index() + 1,
                         scan.problem());
             }
+            bound.beforeTruncationTo(shortened.last());
             successor = new SegmentWriter(file, shortened, file.size());
         } catch (IOException | RuntimeException e) {
             file.close();
@@ -803,6 +827,7 @@ public final class SegmentedLog implements Closeable {
             TruncationIntent.complete(storage);
         }
         durableIndex.set(index - 1);
+        bound.onFlushed(shortened.last());
         writer.writeFlushMarker();
         hasFlushMarker = true;
         reader.closeFiles();

@@ -14,6 +14,11 @@ public interface MemberId {
     /** Returns the member's unique name, for logs and errors. */
     String entityId();
 
+    /** Returns the member's name in the journal. It is stored and is part of a file name, so it must never change. */
+    default String persistenceId() {
+        return "raft|" + group() + "@" + brokerId();
+    }
+
     /** Returns the id of the same group's member on another broker. */
     MemberId on(int otherBrokerId);
 

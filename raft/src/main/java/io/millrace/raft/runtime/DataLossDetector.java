@@ -1,25 +1,26 @@
 package io.millrace.raft.runtime;
 
+import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.model.LogPosition;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * Detects at startup whether a member has lost any of its durable state.
+ * The rules by which a starting member decides whether it has lost any of its durable state.
  *
  * <pre>
  * journal   log             conclusion
  * empty     never created   new member, or a joining one if it did not bootstrap the group
  * empty     no entries      new member that stopped before anything happened
  * empty     entries         journal lost
- * older     entries         journal tail lost: a term is always journaled before its entries are written
+ * older     any             journal tail lost: the replica table has a later event, or the log has a later term
  * present   never created   log lost: the log is created durably before the first journal write
  * present   corrupted       part of the log lost
- * present   incomplete      acknowledged entries may be lost, because the redo log was corrupt
+ * present   incomplete      acknowledged entries may be lost
  * present   present         nothing lost
  * </pre>
- * A journal lost before the log has its first entry goes undetected. At most a vote is forgotten in that case.
  *
  * <p>The replacement hard state is journaled before a new log is created, so that the loss is still detected after a
  * crash between the two steps.
@@ -29,40 +30,85 @@ final class DataLossDetector {
     enum LogState {
         NEVER_CREATED,
         PRESENT,
-        /** Intact, but it may end before an entry that it has acknowledged. */
+        /** Readable, but it may end before an entry that it has acknowledged. */
         INCOMPLETE,
         /** Corrupted, and quarantined so that a new log can be created. */
         CORRUPTED
     }
 
+    /**
+     * What a member has found on its disk.
+     *
+     * @param journalLacksEvents whether the replica table knows of a later event than the journal has
+     * @param last the last entry of the log
+     * @param atLogStart the configuration in the log's snapshot, or else the bootstrap configuration
+     */
+    record Found(
+            HardState journal,
+            boolean journalLacksEvents,
+            LogState logState,
+            LogPosition last,
+            Configuration atLogStart) {
+
+        private boolean isJournalEmpty() {
+            return journal.equals(HardState.INITIAL);
+        }
+
+        /** A term is always journaled before its entries are written. */
+        private boolean isJournalOlder() {
+            return journalLacksEvents || last.term() > journal.term();
+        }
+    }
+
     private DataLossDetector() {}
 
+    /** Describes the loss for an operator. Empty if there is no sign of one, as for a member that has no files yet. */
+    static Optional<String> describeLoss(Found found) {
+        if (found.isJournalOlder()) {
+            return Optional.of("its journal has lost a term or a vote");
+        }
+        return switch (found.logState) {
+            case PRESENT -> Optional.empty();
+            case NEVER_CREATED -> found.isJournalEmpty() ? Optional.empty() : Optional.of("its log is missing");
+            case CORRUPTED -> Optional.of("its log was corrupt");
+            case INCOMPLETE -> Optional.of("its log may lack entries that it has acknowledged");
+        };
+    }
+
     /**
-     * Returns the hard state to start with instead of the journaled one, or empty if nothing was lost.
+     * Returns the hard state to start with instead of the journaled one, or empty if the member may keep its vote.
      *
      * @param isBootstrapMember whether the member was part of the group when it was created
      * @param incarnations supplies a random incarnation
      */
-    static Optional<HardState> replacementHardState(
-            HardState journal,
-            LogState logState,
-            LogPosition last,
-            boolean isBootstrapMember,
-            LongSupplier incarnations) {
-        boolean journalIsEmpty = journal.equals(HardState.INITIAL);
-        boolean journalIsTruncated = last.term() > journal.term();
-        boolean isComplete = journalIsEmpty
-                ? isBootstrapMember && logState != LogState.CORRUPTED && last.index() == 0
-                : logState == LogState.PRESENT && !journalIsTruncated;
-        if (isComplete) {
+    static Optional<HardState> replacementHardState(Found found, boolean isBootstrapMember, LongSupplier incarnations) {
+        boolean isComplete = describeLoss(found).isEmpty() && (isBootstrapMember || !found.isJournalEmpty());
+        boolean trustsJournal = !found.isJournalEmpty() && !found.isJournalOlder();
+        boolean isShort = found.logState == LogState.INCOMPLETE;
+        if (isComplete || (trustsJournal && isShort && hasTwoVoters(found))) {
             return Optional.empty();
         }
-        long term = Math.max(journal.term(), last.term());
+        HardState journal = found.journal;
+        long term = Math.max(journal.term(), found.last.term());
         return Optional.of(HardState.recovering(
                 term,
                 term == journal.term() ? journal.vote() : Optional.empty(),
-                journalIsEmpty || journalIsTruncated || logState == LogState.INCOMPLETE
-                        ? incarnations.getAsLong()
-                        : HardState.nextIncarnation(journal.incarnation())));
+                trustsJournal && !isShort
+                        ? HardState.nextIncarnation(journal.incarnation())
+                        : incarnations.getAsLong()));
+    }
+
+    /**
+     * With two voters, every commit and every election needs both. The other voter therefore has all committed entries,
+     * and refuses to elect a shorter log. A member that has lost only entries can safely keep its vote, without which the
+     * group could never have a leader again. That does not hold if the lost entries include a configuration, because
+     * the member would return to an earlier one.
+     */
+    private static boolean hasTwoVoters(Found found) {
+        List<Configuration> journaled = found.journal.configurations();
+        return (journaled.isEmpty() ? List.of(found.atLogStart) : journaled)
+                .stream()
+                        .allMatch(known -> known.membership().voters().size() == 2
+                                && found.last.isAtLeastAsUpToDateAs(known.position()));
     }
 }

@@ -11,8 +11,8 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.raft.log.IncomingCompactedLog;
+import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.SegmentedLog;
-import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.LogPosition;
@@ -67,7 +67,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         INSTANCE
     }
 
-    /** Removes the log's {@link io.millrace.raft.log.redo.LossMark}. */
+    /** Removes the log's {@link io.millrace.raft.log.table.LossMark}. */
     enum ClearLossMark implements Command {
         INSTANCE
     }
@@ -153,13 +153,13 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     /**
      * The writer has failed and writes nothing more.
      *
-     * @param outOfSpace whether a full disk was the only cause
+     * @param ioError as in {@link RaftEvent.Failed}
      */
-    record Failed(String problem, boolean outOfSpace) implements Event {}
+    record Failed(String problem, boolean ioError) implements Event {}
 
     /** The storage location of the log. All methods block. */
     interface LogLocation {
-        /** Opens the existing log, or reports that there is none. */
+        /** Opens the existing log, or reports that there is none or that it is unusable. */
         Event open() throws IOException;
 
         Opened create() throws IOException;
@@ -482,7 +482,8 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private void fail(String description, Exception cause) {
         getContext().getLog().debug("{}", description, cause); // the replica's owner logs the error once
         close();
-        listener.tell(new Failed(description + ": " + cause.getMessage(), OutOfSpace.isCauseOf(cause)));
+        boolean ioError = cause instanceof IOException && !(cause instanceof LogCorruptedException);
+        listener.tell(new Failed(description + ": " + cause.getMessage(), ioError));
     }
 
     private void close() {

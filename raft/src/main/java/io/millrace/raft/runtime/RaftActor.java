@@ -18,13 +18,16 @@ import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.Recovery;
 import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
+import io.millrace.raft.log.LogCorruptedException;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SnapshotBuilder;
-import io.millrace.raft.log.redo.LossMark;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.LogBound;
+import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message.PreVoteRequest;
@@ -32,6 +35,7 @@ import io.millrace.raft.message.ReadOutcome;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.runtime.DataLossDetector.LogState;
+import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
@@ -69,9 +73,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     /** With fewer other members, the remaining ones do not form a quorum. */
     private static final int REBUILD_PEERS_MIN = 2;
 
-    private static final String SOLE_COPY_INCOMPLETE = "it may lack acknowledged records, because the redo log was"
-            + " corrupt, and it has no other replica. To continue without them, stop the broker and run"
-            + " 'millrace log accept-loss DATA_DIR'";
+    private static final String ACCEPT_LOSS_REMEDY = "To continue with the intact part, stop the broker, keep a copy of"
+            + " its data directory, and run 'millrace log accept-loss DATA_DIR'";
 
     private static final SecureRandom SECURE_RANDOM = new SecureRandom();
 
@@ -107,8 +110,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             RaftGroup group,
             RaftContext context,
             ActorRef<RaftEvent> owner) {
-        super(PersistenceId.ofUniqueId(
-                "raft|" + group.id().group() + "@" + group.id().brokerId())); // part of a file name
+        super(PersistenceId.ofUniqueId(group.id().persistenceId()));
         this.actor = actor;
         this.timers = timers;
         this.buffer = new CommandBuffer(actor.getSelf(), owner, this::handleIfRunning);
@@ -133,14 +135,16 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         @Override
         public LogWriter.Event open() throws IOException {
             Storage storage = context.disk().storageOf(group.id());
-            lossMark = LossMark.read(storage);
             if (!SegmentedLog.exists(storage)) {
                 return new LogWriter.Absent(LogState.NEVER_CREATED);
             }
             try {
                 return open(storage, false);
             } catch (IOException error) {
-                if (LogCorruption.find(error).isEmpty() || group.otherMembers() < REBUILD_PEERS_MIN) {
+                if (error instanceof LogCorruptedException && group.otherMembers() < REBUILD_PEERS_MIN) {
+                    return new LogWriter.Failed(
+                            "cannot open the log: " + error.getMessage() + " " + ACCEPT_LOSS_REMEDY, false);
+                } else if (LogCorruption.find(error).isEmpty() || group.otherMembers() < REBUILD_PEERS_MIN) {
                     throw error;
                 }
                 actor.getSystem()
@@ -167,8 +171,14 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                     .map(shared -> shared.handle(
                             group.id().group(), () -> context.disk().space() == DiskSpace.NORMAL))
                     .orElse(null);
-            SegmentedLog opened = SegmentedLog.openShared(storage, context.log(), group.offsets(), redo);
+            LogBound bound = context.openLogs()
+                    .table()
+                    .map(table -> LogBound.in(table, group.id().group()))
+                    .orElse(LogBound.NONE);
+
+            SegmentedLog opened = SegmentedLog.openShared(storage, context.log(), group.offsets(), redo, bound);
             try {
+                lossMark = LossMark.read(storage);
                 return new LogWriter.Opened(opened, created, opened.startSnapshot());
             } catch (IOException | RuntimeException e) {
                 opened.close();
@@ -346,10 +356,12 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             start(state, opened);
             return Effect().none();
         }
-        if (location.lossMark == LossMark.NONE || group.id().isMetadata()) { // The metadata does not use the redo log.
+        if (location.lossMark == LossMark.NONE) {
             return checkForDataLoss(state, LogState.PRESENT, opened);
         } else if (location.lossMark == LossMark.SUSPECTED && group.otherMembers() == 0) {
-            return fail(new LogWriter.Failed(SOLE_COPY_INCOMPLETE, false));
+            return fail(new LogWriter.Failed(
+                    "its log may lack acknowledged entries, and there is no other replica. " + ACCEPT_LOSS_REMEDY,
+                    false));
         }
         return checkForDataLoss(state, LogState.INCOMPLETE, opened);
     }
@@ -358,32 +370,51 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     private Effect<PersistedHardState, PersistedHardState> checkForDataLoss(
             PersistedHardState state, LogState found, LogWriter.@Nullable Opened opened) {
         LogPosition last = opened == null ? LogPosition.ZERO : opened.log().lastPosition();
+        Configuration atLogStart = Optional.ofNullable(opened)
+                .flatMap(LogWriter.Opened::start)
+                .map(Snapshot::configuration)
+                .orElse(Configuration.bootstrap(group.bootstrapMembership()));
+        DataLossDetector.Found onDisk =
+                new DataLossDetector.Found(state.toHardState(), journalLacksEvents(), found, last, atLogStart);
         Optional<HardState> replacement = DataLossDetector.replacementHardState(
-                state.toHardState(), found, last, group.isBootstrapMember(), () -> SECURE_RANDOM.nextLong() | 1);
+                onDisk, group.isBootstrapMember(), () -> SECURE_RANDOM.nextLong() | 1);
         if (replacement.isEmpty()) {
+            if (state.recovering()) {
+                reportDataLoss("it had not caught up when its broker stopped");
+            }
             startOrCreateLog(state, opened);
             return Effect().none();
         }
-        if (group.otherMembers() == 0 && opened != null && last.index() > 0) {
+        if (group.otherMembers() == 0 && opened != null && (last.index() > 0 || found == LogState.INCOMPLETE)) {
             readConfiguration(replacement.get(), opened);
             return Effect().none();
         }
         if (group.otherMembers() == 0) {
             return fail(new LogWriter.Failed(
-                    "its log is missing, and there is no other replica to rebuild it from", false));
+                    "its log is missing, and there is no other replica to rebuild it from. To continue without its records, see"
+                            + " 'millrace recover --help'",
+                    false));
         }
-        if (group.bootstrapMembership().isVoter(group.self())) {
-            boolean isEmpty =
-                    found == LogState.NEVER_CREATED && state.toHardState().equals(HardState.INITIAL);
-            actor.getLog()
-                    .warn(
-                            "{} {}; it cannot vote until it has caught up from the other replicas",
-                            group.id(),
-                            isEmpty
-                                    ? "has no local data (it was reassigned back to this broker, or the disk was lost)"
-                                    : "has lost its journal, its log or a part of it");
+        Optional<String> loss = DataLossDetector.describeLoss(onDisk);
+        if (loss.isPresent() || group.bootstrapMembership().isVoter(group.self())) {
+            reportDataLoss(loss.orElse("it has no local data"));
         }
         return persistAndStart(replacement.get(), opened);
+    }
+
+    private boolean journalLacksEvents() {
+        return context.openLogs()
+                .table()
+                .map(table ->
+                        table.row(RowKind.JOURNAL, group.id().persistenceId()).get())
+                .filter(durable -> durable.position() > lastSequenceNumber(actor))
+                .isPresent();
+    }
+
+    private void reportDataLoss(String loss) {
+        actor.getLog()
+                .warn("{} cannot vote until it has caught up from the other replicas, because {}", group.id(), loss);
+        context.openLogs().onDataLoss(group.id(), loss);
     }
 
     private Effect<PersistedHardState, PersistedHardState> persistAndStart(
@@ -454,7 +485,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     }
 
     private Effect<PersistedHardState, PersistedHardState> fail(LogWriter.Failed failed) {
-        owner.tell(new RaftEvent.Failed(failed.problem(), failed.outOfSpace()));
+        owner.tell(new RaftEvent.Failed(failed.problem(), failed.ioError()));
         return Effect().stop();
     }
 }

@@ -113,9 +113,10 @@ public sealed interface RaftEvent {
     /**
      * The member has stopped because of a storage fault or a violated invariant.
      *
-     * @param outOfSpace whether a full disk was the only cause, so that the member can be restarted once space is freed
+     * @param ioError whether a disk operation failed, for example for lack of space. The member can then be restarted
+     *     once the disk works again. That does not help after corruption or a violated invariant.
      */
-    record Failed(String problem, boolean outOfSpace) implements RaftEvent {
+    record Failed(String problem, boolean ioError) implements RaftEvent {
         public Failed(String problem) {
             this(problem, false);
         }

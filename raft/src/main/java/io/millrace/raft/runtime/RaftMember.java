@@ -498,7 +498,7 @@ final class RaftMember {
             buffer.pause();
             return effects.persist(next).thenRun(persisted -> {
                 buffer.resume();
-                logRecoveryCompleted(next.recovering());
+                reportRecoveryCompleted(next.recovering());
                 performSideEffects(out);
             });
         }
@@ -506,8 +506,9 @@ final class RaftMember {
         return none();
     }
 
-    private void logRecoveryCompleted(boolean recovering) {
+    private void reportRecoveryCompleted(boolean recovering) {
         if (wasRecovering && !recovering) {
+            context.openLogs().onRecovered(group.id());
             boolean votes = core.membership().isVoter(core.self());
             actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
         }

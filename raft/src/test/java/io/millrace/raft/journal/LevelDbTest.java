@@ -43,6 +43,34 @@ class LevelDbTest {
         }
     }
 
+    /** The journal may lose rows here. The replica table shows that to the replicas. */
+    @ParameterizedTest
+    @ValueSource(strings = {"CURRENT", "MANIFEST", ".sst", ".log"})
+    void journalOpensAlthoughAFileIsMissingOrShort(String kind) throws IOException {
+        for (int keptQuarters = -1; keptQuarters < 4; keptQuarters++) {
+            File journal = parent.resolve("journal" + keptQuarters).toFile();
+            for (int run = 0; run < 2; run++) {
+                try (LevelDb db = LevelDb.open(journal)) {
+                    db.write(batch -> batch.put(key(1), new byte[200]));
+                }
+            }
+            Path file = files(journal.toPath(), "").stream()
+                    .filter(path -> path.getFileName().toString().contains(kind))
+                    .findFirst()
+                    .orElseThrow();
+            byte[] bytes = Files.readAllBytes(file);
+            Files.delete(file);
+            if (keptQuarters >= 0) {
+                Files.write(file, Arrays.copyOf(bytes, bytes.length * keptQuarters / 4));
+            }
+
+            try (LevelDb db = LevelDb.openOrRecreate(journal)) {
+                db.write(batch -> batch.put(key(1), new byte[1]));
+                assertThat(rowsIn(db)).isEqualTo(1);
+            }
+        }
+    }
+
     /** LevelDB alone would open this database, and only the replicas that own the corrupt rows would notice. */
     @Test
     void journalWithCorruptRowIsMovedAside() throws IOException {

@@ -6,6 +6,7 @@ import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.DiskReadException;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.log.table.LogBound;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -202,9 +203,10 @@ public final class SimulatedStorage implements Storage {
         return SegmentedLog.open(this, settings, offsets, salts);
     }
 
-    public SegmentedLog openLog(LogSettings settings, OffsetReader offsets, LongSupplier salts, RedoLog.Handle redo)
+    public SegmentedLog openLog(
+            LogSettings settings, OffsetReader offsets, LongSupplier salts, RedoLog.Handle redo, LogBound bound)
             throws IOException {
-        return new SegmentedLog(this, settings, offsets, salts, redo);
+        return new SegmentedLog(this, settings, offsets, salts, redo, bound);
     }
 
     /** Returns the total size of all files. */

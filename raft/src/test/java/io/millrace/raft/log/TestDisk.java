@@ -17,8 +17,18 @@ public final class TestDisk implements Disk {
     private final ReentrantReadWriteLock hanging = new ReentrantReadWriteLock();
     private volatile boolean onlyFsyncs;
     private volatile boolean hangsReads;
+    private volatile boolean failing;
     private final AtomicInteger quarantineCount = new AtomicInteger();
     private volatile DiskSpace space = DiskSpace.NORMAL;
+
+    public void failing(boolean now) {
+        failing = now;
+    }
+
+    @Override
+    public boolean isFailing() {
+        return failing;
+    }
 
     public void space(DiskSpace now) {
         space = now;

@@ -2,11 +2,17 @@ package io.millrace.raft.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.raft.membership.Configuration;
+import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.runtime.DataLossDetector.Found;
 import io.millrace.raft.runtime.DataLossDetector.LogState;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class DataLossDetectorTest {
@@ -67,8 +73,50 @@ class DataLossDetectorTest {
                 .contains(HardState.recovering(0, Optional.empty(), 8));
     }
 
+    @Test
+    void journalThatTheReplicaTableShowsToBeOlderIsReplaced() {
+        for (HardState journal : List.of(VOTED, HardState.INITIAL)) {
+            assertThat(replacement(
+                            new Found(journal, true, LogState.PRESENT, NO_ENTRIES, votersAt(LogPosition.ZERO, 2))))
+                    .contains(HardState.recovering(journal.term(), journal.vote(), 42));
+        }
+    }
+
+    @Test
+    void shortLogKeepsItsVoteOnlyAsOneOfTwoVoters() {
+        Configuration two = votersAt(LogPosition.ZERO, 2);
+        Configuration three = votersAt(LogPosition.ZERO, 3);
+        assertThat(replacementOfShortLog(two)).isEmpty();
+        assertThat(replacementOfShortLog(three, votersAt(ENTRIES, 2))).isEmpty();
+
+        assertThat(replacementOfShortLog(three)).isPresent();
+        assertThat(replacementOfShortLog(three, three, votersAt(ENTRIES, 2)))
+                .as("a change in progress")
+                .isPresent();
+        assertThat(replacementOfShortLog(three, votersAt(new LogPosition(10, 4), 2)))
+                .as("a lost change")
+                .isPresent();
+    }
+
+    private static Optional<HardState> replacementOfShortLog(Configuration atLogStart, Configuration... journaled) {
+        return replacement(new Found(
+                VOTED.withConfigurations(List.of(journaled)), false, LogState.INCOMPLETE, ENTRIES, atLogStart));
+    }
+
+    private static Configuration votersAt(LogPosition position, int count) {
+        return new Configuration(
+                position,
+                Membership.ofVoters(
+                        IntStream.rangeClosed(1, count).mapToObj(NodeId::new).collect(Collectors.toSet())));
+    }
+
+    private static Optional<HardState> replacement(Found found) {
+        return DataLossDetector.replacementHardState(found, true, () -> 42);
+    }
+
     private static Optional<HardState> replacement(
             HardState journal, LogState logState, LogPosition last, boolean isBootstrapMember) {
-        return DataLossDetector.replacementHardState(journal, logState, last, isBootstrapMember, () -> 42);
+        Found found = new Found(journal, false, logState, last, votersAt(LogPosition.ZERO, 3));
+        return DataLossDetector.replacementHardState(found, isBootstrapMember, () -> 42);
     }
 }

@@ -15,6 +15,7 @@ import io.millrace.raft.log.redo.RedoFixture;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.log.table.LogBound;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.LogPosition;
@@ -323,8 +324,8 @@ public class LogWriterTest {
 
         @Override
         public LogWriter.Opened create() throws IOException {
-            SegmentedLog log =
-                    SegmentedLog.openShared(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets(), redoHandle);
+            SegmentedLog log = SegmentedLog.openShared(
+                    storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets(), redoHandle, LogBound.NONE);
             return new LogWriter.Opened(log, true, Optional.empty());
         }
 

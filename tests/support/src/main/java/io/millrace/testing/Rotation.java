@@ -15,7 +15,8 @@ public record Rotation(int part, int parts) {
         }
     }
 
-    static Rotation parse(String text) {
+    /** Parses a value such as {@code 2/4}. */
+    public static Rotation parse(String text) {
         String[] numbers = text.split("/", 2);
         return new Rotation(Integer.parseInt(numbers[0]), numbers.length == 2 ? Integer.parseInt(numbers[1]) : 0);
     }

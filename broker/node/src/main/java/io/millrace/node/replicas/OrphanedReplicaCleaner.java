@@ -1,112 +1,185 @@
 package io.millrace.node.replicas;
 
-import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.routing.GroupKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
-import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Cleanup of the directories of replicas that were deleted or reassigned while this broker was down.
+ * The cleanup of the replica directories that the metadata does not assign to this broker.
  *
- * <p>Deleting the wrong directory would lose acknowledged records. A directory is therefore deleted only if all of
- * these hold:
+ * <p>A directory is deleted only if the metadata records why it is no longer needed: its topic was deleted, or its
+ * partition was reassigned. If the metadata merely does not mention a replica, the cluster may have lost the entry that
+ * created it, and this may be the last copy of its records. Such an orphan is moved to the directory {@code orphaned},
+ * and is reported until an operator deletes it.
  *
- * <ul>
- *   <li>Its name is that of a replica directory, or of one that was set aside because its log was corrupt.
- *   <li>This broker's metadata has seen the topic's creation. A topic id is the index of the metadata entry that
- *       created the topic.
- *   <li>The metadata no longer has the topic, or assigns the partition only to other brokers.
- * </ul>
+ * <p>Thread-safe. The metadata must have caught up before a cleanup.
  */
-final class OrphanedReplicaCleaner {
-    private final Path root;
-    private final int brokerId;
+public final class OrphanedReplicaCleaner {
+    private static final Logger LOG = LoggerFactory.getLogger(OrphanedReplicaCleaner.class);
 
-    OrphanedReplicaCleaner(Path root, int brokerId) {
-        this.root = root;
+    private final Path replicas;
+    private final Path orphaned;
+    private final int brokerId;
+    private final MetadataView metadata;
+    private final OpenLogs logs;
+    private final AtomicBoolean refreshing = new AtomicBoolean();
+    private volatile List<Path> orphans = List.of();
+
+    public OrphanedReplicaCleaner(Path dataDirectory, int brokerId, MetadataView metadata, OpenLogs logs) {
+        this.replicas = DataDirectory.replicasIn(dataDirectory);
+        this.orphaned = dataDirectory.resolve("orphaned").toAbsolutePath().normalize();
         this.brokerId = brokerId;
+        this.metadata = metadata;
+        this.logs = logs;
+    }
+
+    /** Returns the directories that have been set aside. Does not block. */
+    public List<Path> orphans() {
+        return orphans;
+    }
+
+    /** Checks in the background whether an operator has deleted any of the {@link #orphans}. */
+    void refreshOrphans(Executor blocking) {
+        if (!orphans.isEmpty() && refreshing.compareAndSet(false, true)) {
+            blocking.execute(() -> {
+                forgetDeletedOrphans();
+                refreshing.set(false);
+            });
+        }
+    }
+
+    private synchronized void forgetDeletedOrphans() {
+        orphans = orphans.stream().filter(Files::exists).toList();
     }
 
     /**
-     * Deletes the orphaned directories and returns their number. Blocks.
+     * Deletes or sets aside the selected replicas that are not assigned to this broker. Blocks.
      *
-     * @param metadata supplies the current metadata, because a replica may be reassigned to this broker during the
-     *     cleanup
-     * @param selected the groups to consider
-     * @param stopReplica called before each deletion; the replica may be running, because its leader may have contacted
-     *     it while this broker's metadata was stale
+     * @param deleteReplica stops a replica that may be running, which then deletes what is in its directory
+     * @return the number of deleted replicas
      */
-    int delete(Supplier<ClusterMetadata> metadata, Predicate<GroupKey> selected, Consumer<ReplicaId> stopReplica)
-            throws IOException {
-        if (!Files.isDirectory(root)) {
-            return 0;
-        }
-        List<Path> all;
-        try (Stream<Path> directories = Files.list(root)) {
-            all = directories.filter(Files::isDirectory).toList();
-        }
-        Disk disk = Disk.in(root, () -> DiskSpace.NORMAL);
-        IOException failure = null;
+    synchronized int clean(Predicate<GroupKey> selected, Consumer<ReplicaId> deleteReplica) throws IOException {
+        Disk disk = Disk.in(replicas, () -> DiskSpace.NORMAL);
         int deleted = 0;
-        for (Path directory : all) {
-            ClusterMetadata now = metadata.get();
-            Optional<ReplicaId> orphan = idOf(directory)
-                    .map(id -> withFullName(id, now))
-                    .filter(id -> selected.test(id.groupKey()) && isOrphaned(id, now));
-            if (orphan.isPresent()) {
-                stopReplica.accept(orphan.get());
-                try {
-                    disk.delete(
-                            orphan.get()); // It needs no free space, and a crash leaves nothing that looks like a log.
+        IOException failure = null;
+        for (ReplicaId replica : storedReplicas()) {
+            // This reads the current metadata each time, because a replica may be reassigned to this broker meanwhile.
+            if (replica.isMetadata() || !selected.test(replica.groupKey()) || isAssigned(replica)) {
+                continue;
+            }
+            try {
+                if (isRemovalRecorded(replica)) {
                     deleted++;
-                } catch (IOException e) {
-                    failure = e; // The other directories would otherwise stay until the next start.
+                } else {
+                    setAside(replica.group());
+                    setAside(replica.group() + Disk.QUARANTINE_SUFFIX);
                 }
+                deleteReplica.accept(replica);
+                disk.delete(replica); // It needs no free space, and a crash leaves nothing that looks like a log.
+                logs.onDeleted(replica);
+            } catch (IOException e) {
+                failure = e; // The other directories would otherwise stay until the next start.
             }
         }
+        orphans = namesIn(orphaned).stream().sorted().map(orphaned::resolve).toList();
         if (failure != null) {
             throw failure;
         }
         return deleted;
     }
 
+    /** Returns whether the metadata explains why a replica is no longer assigned to this broker. Does not block. */
+    boolean isRemovalRecorded(ReplicaId replica) {
+        // The name is compared too, because a cluster that has lost metadata gives the same ids to other topics.
+        return topicOf(replica)
+                        .flatMap(topic -> topic.reassignment(replica.partition()))
+                        .isPresent()
+                || metadata.deletedTopic(replica.topicId())
+                        .filter(replica.topic()::equals)
+                        .isPresent();
+    }
+
+    private boolean isAssigned(ReplicaId replica) {
+        return topicOf(replica)
+                .filter(topic ->
+                        topic.hasPartition(replica.partition()) && topic.hasReplicaOn(brokerId, replica.partition()))
+                .isPresent();
+    }
+
+    private Optional<TopicMetadata> topicOf(ReplicaId replica) {
+        return metadata.current().topic(replica.topic()).filter(topic -> topic.id() == replica.topicId());
+    }
+
+    private void setAside(String name) throws IOException {
+        if (namesIn(replicas.resolve(name)).isEmpty()) {
+            return;
+        }
+        List<String> taken = FileStorage.in(orphaned).list();
+        String target = name;
+        for (int copy = 2; taken.contains(target); copy++) {
+            target = name + "." + copy;
+        }
+        FileStorage.move(replicas.resolve(name), orphaned.resolve(target));
+        LOG.error(
+                "The metadata has neither the replica {} nor its removal. Moved it to {}",
+                name,
+                orphaned.resolve(target));
+    }
+
+    /** Includes the replicas that have only a row in the replica table, as after a crash during their deletion. */
+    private List<ReplicaId> storedReplicas() throws IOException {
+        Set<String> names = new TreeSet<>(namesIn(replicas));
+        logs.table().ifPresent(table -> names.addAll(table.names(RowKind.LOG)));
+        return names.stream()
+                .flatMap(name -> idOf(name).stream())
+                .distinct()
+                .map(this::withFullName)
+                .toList();
+    }
+
+    private static List<String> namesIn(Path directory) throws IOException {
+        return Files.isDirectory(directory) ? FileStorage.in(directory).list() : List.of();
+    }
+
     /** The name of a directory has only the start of a long topic name. */
-    private static ReplicaId withFullName(ReplicaId id, ClusterMetadata metadata) {
+    private ReplicaId withFullName(ReplicaId id) {
         if (id.topic().length() < ReplicaId.GROUP_TOPIC_LENGTH_MAX) {
             return id;
         }
-        return metadata.topics().values().stream()
+        return metadata.current().topics().values().stream()
                 .filter(topic -> topic.id() == id.topicId())
+                .map(TopicMetadata::name)
                 .findFirst()
-                .map(topic -> new ReplicaId(topic.name(), topic.id(), id.partition(), id.brokerId()))
+                .or(() -> metadata.deletedTopic(id.topicId()))
+                .filter(name -> name.startsWith(id.topic()))
+                .map(name -> new ReplicaId(name, id.topicId(), id.partition(), id.brokerId()))
                 .orElse(id);
     }
 
-    private boolean isOrphaned(ReplicaId id, ClusterMetadata metadata) {
-        return id.topicId() > 0
-                && id.topicId() <= metadata.appliedIndex()
-                && metadata.topic(id.topic())
-                        .filter(topic -> topic.id() == id.topicId()
-                                && (!topic.hasPartition(id.partition())
-                                        || topic.hasReplicaOn(brokerId, id.partition())))
-                        .isEmpty();
-    }
-
-    private Optional<ReplicaId> idOf(Path directory) {
-        String name = directory.getFileName().toString();
-        String group = name.endsWith(Disk.QUARANTINE_SUFFIX)
-                ? name.substring(0, name.length() - Disk.QUARANTINE_SUFFIX.length())
-                : name;
+    private Optional<ReplicaId> idOf(String directory) {
+        String group = directory.endsWith(Disk.QUARANTINE_SUFFIX)
+                ? directory.substring(0, directory.length() - Disk.QUARANTINE_SUFFIX.length())
+                : directory;
         try {
             return Optional.of(ReplicaId.parse(group + "@" + brokerId));
         } catch (IllegalArgumentException e) {

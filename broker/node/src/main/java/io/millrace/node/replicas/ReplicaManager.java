@@ -24,7 +24,6 @@ import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.routing.GroupKey;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -110,8 +109,8 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     /** Deleted topics whose replicas have not been notified yet. No client can address them any more. */
     private final List<TopicMetadata> deletedTopics = new ArrayList<>();
 
-    /** Replicas that were removed before they had started, so that no actor deletes their files. */
-    private final Set<ReplicaId> removedUnopened = new HashSet<>();
+    /** Removed replicas whose files no actor deletes, for example because they had not started. */
+    private final Set<ReplicaId> toClean = new HashSet<>();
     /** Target replica sets that have not been sent to the replicas yet. */
     private final Map<ReplicaId, PartitionControl.Reassign> unsentReassignments = new LinkedHashMap<>();
     /**
@@ -137,7 +136,6 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
      * Creates the behavior.
      *
      * @param retention supplies the current default retention, for topics that set none
-     * @param replicaRoot the parent of the replica directories
      * @param blocking the executor for file deletion
      */
     public static Behavior<Command> create(
@@ -148,7 +146,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             ReplicaOpenQueue toOpen,
             ActorRef<LeaderDirectory.Command> directory,
             ActorRef<ControllerCommand> controller,
-            Path replicaRoot,
+            OrphanedReplicaCleaner cleaner,
             Executor blocking) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> new ReplicaManager(
                 context,
@@ -160,7 +158,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
                 toOpen,
                 directory,
                 controller,
-                replicaRoot,
+                cleaner,
                 blocking)));
     }
 
@@ -174,7 +172,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             ReplicaOpenQueue toOpen,
             ActorRef<LeaderDirectory.Command> directory,
             ActorRef<ControllerCommand> controller,
-            Path replicaRoot,
+            OrphanedReplicaCleaner cleaner,
             Executor blocking) {
         super(context);
         this.timers = timers;
@@ -188,7 +186,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
         this.controller = controller;
         this.completionAdapter = context.messageAdapter(PartitionControl.Reassigned.class, ReassignmentCompleted::new);
         this.controllerReplies = context.messageAdapter(ControllerReply.class, reply -> Reported.INSTANCE);
-        this.cleaner = new OrphanedReplicaCleaner(replicaRoot, brokerId);
+        this.cleaner = cleaner;
         this.blocking = blocking;
         timers.startTimerWithFixedDelay(Resend.INSTANCE, RESEND_INTERVAL);
         view.subscribe(context.messageAdapter(MetadataView.State.class, Changed::new));
@@ -317,10 +315,15 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
         unsentReassignments.remove(replica);
         activeReassignments.remove(replica);
         completedReassignments.remove(replica);
-        if (assigned.remove(replica)) {
+        if (!assigned.remove(replica)) {
+            return;
+        }
+        if (!cleaner.isRemovalRecorded(replica)) {
+            toClean.add(replica); // The cleaner sets its files aside.
+        } else {
             getContext().getLog().info("Deleting {}: {}", replica.group(), reason);
             if (!replicas.send(replica, ReplicaMessage.Delete.INSTANCE) || !hasStarted) {
-                removedUnopened.add(replica);
+                toClean.add(replica);
             }
         }
     }
@@ -332,6 +335,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
 
     private Behavior<Command> onResend() {
         unsentReassignments.putAll(activeReassignments);
+        cleaner.refreshOrphans(blocking);
         sendPending();
         return this;
     }
@@ -345,13 +349,13 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
         if (!isPaused && !deletedTopics.isEmpty()) {
             deleteTopics();
         }
-        if ((cleanupNeeded || !removedUnopened.isEmpty()) && !cleanupRunning) {
+        if ((cleanupNeeded || !toClean.isEmpty()) && !cleanupRunning) {
             startCleanup(
                     cleanupNeeded
                             ? any -> true
-                            : removedUnopened.stream().map(ReplicaId::groupKey).collect(Collectors.toSet())::contains);
+                            : toClean.stream().map(ReplicaId::groupKey).collect(Collectors.toSet())::contains);
             cleanupNeeded = false;
-            removedUnopened.clear();
+            toClean.clear();
         }
         toReconfigure.removeIf(
                 replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE)); // These are running.
@@ -415,10 +419,8 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
         CompletableFuture<Integer> deleted = CompletableFuture.supplyAsync(
                 () -> {
                     try {
-                        return cleaner.delete(
-                                view::current,
-                                selected,
-                                replica -> replicas.send(replica, ReplicaMessage.Delete.INSTANCE));
+                        return cleaner.clean(
+                                selected, replica -> replicas.send(replica, ReplicaMessage.Delete.INSTANCE));
                     } catch (IOException e) {
                         throw new java.io.UncheckedIOException(e);
                     }
@@ -432,7 +434,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
 
     private Behavior<Command> onCleanupCompleted(CleanupCompleted message) {
         if (message.deleted() > 0) {
-            getContext().getLog().info("Deleted {} orphaned replica directories", message.deleted());
+            getContext().getLog().info("Deleted {} directories of removed replicas", message.deleted());
         }
         cleanupRunning = false;
         sendPending();

@@ -1,17 +1,24 @@
 package io.millrace.node.storage;
 
+import com.fasterxml.jackson.core.JsonParseException;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.raft.log.redo.RedoLog;
 import io.millrace.raft.log.redo.RedoReplay;
 import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.log.table.ReplicaTable;
+import java.io.CharConversionException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -30,19 +37,26 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongConsumer;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A data directory that this process uses exclusively until it is closed.
  *
  * <p>The lock is an operating system lock, so it is released however the process ends. The process id in {@code lock}
- * serves only for error messages. The directory contains {@code lock} and {@code broker.json}, and the subdirectories
- * {@code replicas}, {@code redo}, {@code journal}, {@code snapshots} and {@code native}, which other components manage.
+ * serves only for error messages. The directory contains {@code lock} and {@code broker.json}. Other components manage
+ * {@code replica-table} and the subdirectories {@code replicas}, {@code redo}, {@code journal}, {@code snapshots},
+ * {@code orphaned} and {@code native}.
  */
 public final class DataDirectory implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper()
             .enable(SerializationFeature.INDENT_OUTPUT)
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+    private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
+    private static final String METADATA_LOG = MetadataReplica.idOn(0).group();
+    private static final String CHECKSUM = "checksum";
     private static final int PID_DIGITS_MAX = 20;
     private static final String RECOVERY_INTENT = "recovery.intent";
 
@@ -118,7 +132,7 @@ public final class DataDirectory implements AutoCloseable {
         FileChannel lock = lock(path);
         try {
             DataDirectory directory = new DataDirectory(path, lock, read(path).orElseThrow());
-            RedoReplay.run(directory.redoLog(), directory.replicas());
+            RedoReplay.run(directory.redoLog(), directory.logsWithRedo(), ReplicaTable.read(FileStorage.in(path)));
             return directory;
         } catch (IOException | RuntimeException e) {
             closeQuietly(lock);
@@ -156,13 +170,77 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
+     * Opens the replica table, or creates it. The caller must close it.
+     *
+     * @throws StartupException if the disk fails
+     */
+    public synchronized ReplicaTable startReplicaTable(DiskOperations operations) {
+        ReplicaTable table = null;
+        try {
+            table = readReplicaTable(operations);
+            table.start();
+            if (!metadata.hasReplicaTable()) {
+                write(path, metadata.withReplicaTable());
+                metadata = metadata.withReplicaTable();
+            }
+            return table;
+        } catch (IOException e) {
+            if (table != null) {
+                table.close();
+            }
+            throw new StartupException(
+                    "cannot open " + path.resolve(ReplicaTable.FILE).toAbsolutePath() + ": " + describe(e), e);
+        }
+    }
+
+    /**
+     * Reads the replica table in order to change it. Whatever has damaged the table may also have shortened the logs,
+     * and that can no longer be checked. All logs then get a {@link LossMark}, before a flush replaces the damaged file.
+     */
+    public ReplicaTable readReplicaTable(DiskOperations operations) throws IOException {
+        ReplicaTable table = ReplicaTable.read(operations.track(FileStorage.in(path)));
+        RedoReplay.Logs logs = RedoReplay.Logs.in(replicas(), Set.of());
+        boolean isNew = !isRegistered() && logs.names().isEmpty();
+        if (table.damage().isEmpty() || isNew || !metadata.hasReplicaTable()) {
+            return table;
+        }
+        String problem = path.resolve(ReplicaTable.FILE).toAbsolutePath() + " "
+                + table.damage().get();
+        if (isRegistered() && !Files.isDirectory(replicas().resolve(METADATA_LOG))) {
+            // Replicas without a directory cannot be marked. They would look new, and so would vote.
+            throw new StartupException(problem + ", and the logs are missing. " + rejoinRemedy(path));
+        }
+        LOG.error(
+                "{}. The replicas on this broker cannot vote until they have caught up. See \"A replica has lost"
+                        + " data\" in docs/guides/recovery.md",
+                problem);
+        for (String name : logs.names()) {
+            Optional<Storage> log = logs.find(name);
+            if (log.isPresent() && LossMark.read(log.get()) == LossMark.NONE) {
+                LossMark.accept(log.get());
+            }
+        }
+        return table;
+    }
+
+    private static String rejoinRemedy(Path path) {
+        return "If a majority of the metadata voters is on other brokers, run 'rm "
+                + path.resolve("broker.json").toAbsolutePath()
+                + "' and start this broker again. It then rejoins the cluster with the replicas that it still has";
+    }
+
+    private RedoReplay.Logs logsWithRedo() {
+        return RedoReplay.Logs.in(replicas(), Set.of(METADATA_LOG));
+    }
+
+    /**
      * Replays and starts the redo log. See {@link RedoLog#start}.
      *
      * @throws StartupException if the disk fails
      */
-    public RedoLog startRedoLog(long bytesMax, LongConsumer fsyncNanos, DiskOperations operations) {
+    public RedoLog startRedoLog(ReplicaTable table, long bytesMax, LongConsumer fsyncNanos, DiskOperations operations) {
         try {
-            return RedoLog.start(redoLog(), replicas(), bytesMax, fsyncNanos, operations);
+            return RedoLog.start(redoLog(), logsWithRedo(), table, bytesMax, fsyncNanos, operations);
         } catch (IOException e) {
             throw new StartupException(
                     "cannot open the redo log in " + redoLog().toAbsolutePath() + ": " + describe(e)
@@ -337,6 +415,12 @@ public final class DataDirectory implements AutoCloseable {
         DirectoryMetadata metadata;
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
+            // Releases before 2.2.0 write no checksum.
+            if (json instanceof ObjectNode fields
+                    && fields.has(CHECKSUM)
+                    && !fields.remove(CHECKSUM).asText().equals(checksum(fields))) {
+                throw new JsonParseException("its checksum is wrong");
+            }
             int level = json.path("featureLevel").asInt();
             Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
             if (level != 0 && conflict.isPresent()) {
@@ -349,9 +433,12 @@ public final class DataDirectory implements AutoCloseable {
                         + ". Use the release that wrote it, or an empty directory");
             }
             metadata = JSON.treeToValue(json.isObject() ? json : JSON.createObjectNode(), DirectoryMetadata.class);
-        } catch (JsonProcessingException e) {
+        } catch (JsonProcessingException | CharConversionException e) {
+            String cause = e instanceof JsonProcessingException json ? json.getOriginalMessage() : e.getMessage();
             throw new StartupException(
-                    file + " is damaged, so the owner of the data is unknown: " + e.getOriginalMessage(), e);
+                    file + " is damaged, so the owner of the data is unknown: " + cause + ". " + rejoinRemedy(path)
+                            + ". Otherwise correct the file, and remove its field '" + CHECKSUM + "'",
+                    e);
         }
         return Optional.of(metadata);
     }
@@ -411,7 +498,14 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     private static void write(Path path, DirectoryMetadata metadata) throws IOException {
-        writeJson(path, "broker.json", metadata);
+        ObjectNode fields = JSON.valueToTree(metadata);
+        writeJson(path, "broker.json", fields.put(CHECKSUM, checksum(fields)));
+    }
+
+    private static String checksum(JsonNode fields) {
+        CRC32C crc = new CRC32C();
+        crc.update(fields.toString().getBytes(StandardCharsets.UTF_8));
+        return Long.toHexString(crc.getValue());
     }
 
     /** Replaces a file in a data directory atomically and durably. */

@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  *     then
  * @param secured whether a broker with security has ever opened the directory
  * @param featureLevel the highest feature level that the broker has seen in the metadata; 0 until then
+ * @param hasReplicaTable whether logs without a replica table mean that the table was lost. It is false only in a
+ *     directory of a release before 2.2.0, until its first table has been created
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record DirectoryMetadata(
@@ -29,7 +31,8 @@ record DirectoryMetadata(
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt,
         @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured,
-        @JsonProperty("featureLevel") int featureLevel) {
+        @JsonProperty("featureLevel") int featureLevel,
+        @JsonProperty("hasReplicaTable") boolean hasReplicaTable) {
     static final int FORMAT_VERSION = 6;
 
     DirectoryMetadata {
@@ -46,7 +49,8 @@ record DirectoryMetadata(
                 null,
                 null,
                 false,
-                0);
+                0,
+                true);
     }
 
     DirectoryMetadata withConfiguredVoters(Set<Integer> voters) {
@@ -59,7 +63,8 @@ record DirectoryMetadata(
                 cluster,
                 registeredAt,
                 secured,
-                featureLevel);
+                featureLevel,
+                hasReplicaTable);
     }
 
     DirectoryMetadata withCluster(ClusterRecord record) {
@@ -72,7 +77,8 @@ record DirectoryMetadata(
                 record,
                 registeredAt,
                 secured,
-                featureLevel);
+                featureLevel,
+                hasReplicaTable);
     }
 
     DirectoryMetadata registered(long index) {
@@ -85,7 +91,8 @@ record DirectoryMetadata(
                 cluster,
                 index,
                 secured,
-                featureLevel);
+                featureLevel,
+                hasReplicaTable);
     }
 
     DirectoryMetadata asSecured() {
@@ -98,7 +105,8 @@ record DirectoryMetadata(
                 cluster,
                 registeredAt,
                 true,
-                featureLevel);
+                featureLevel,
+                hasReplicaTable);
     }
 
     DirectoryMetadata withFeatureLevel(int level) {
@@ -111,6 +119,21 @@ record DirectoryMetadata(
                 cluster,
                 registeredAt,
                 secured,
-                level);
+                level,
+                hasReplicaTable);
+    }
+
+    DirectoryMetadata withReplicaTable() {
+        return new DirectoryMetadata(
+                formatVersion,
+                brokerId,
+                directoryId,
+                clusterName,
+                configuredVoters,
+                cluster,
+                registeredAt,
+                secured,
+                featureLevel,
+                true);
     }
 }

@@ -6,7 +6,11 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.CaughtUpView;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.raft.log.cache.OpenLogs;
+import io.millrace.raft.log.storage.FileStorage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,41 +30,46 @@ class OrphanedReplicaCleanerTest {
     @TempDir
     private Path root = Path.of("unset");
 
+    private final List<ReplicaId> stopped = new ArrayList<>();
+
     @Test
-    void deletesOnlyDirectoriesOfRemovedReplicas() throws IOException {
-        createDirectory("gone-0~5");
-        createDirectory("gone-with-hyphens-1~5");
-        createDirectory("gone-2~5.damaged");
-        createDirectory("there-0~6");
-        createDirectory("there-0~6.damaged");
-        createDirectory("not-created-yet-0~11");
-        createDirectory("__metadata-0~0");
-        createDirectory("something else");
-        createDirectory("there-1~6");
-        createDirectory("there-2~6");
-        createDirectory("there-3~6");
-
-        List<String> stopped = new ArrayList<>();
-        int deleted = new OrphanedReplicaCleaner(root, 1).delete(() -> metadata("there"), any -> true, replica -> {
-            assertThat(root.resolve(replica.group() + (replica.partition() == 2 ? ".damaged" : "")))
-                    .as("the replica is stopped before its directory is deleted")
-                    .exists();
-            stopped.add(replica.group());
-        });
-
-        assertThat(deleted).isEqualTo(4);
-        assertThat(stopped).containsExactlyInAnyOrder("gone-0~5", "gone-with-hyphens-1~5", "gone-2~5", "there-1~6");
-        try (Stream<Path> remaining = Files.list(root)) {
-            assertThat(remaining.map(path -> path.getFileName().toString()))
-                    .containsExactlyInAnyOrder(
-                            "there-0~6",
-                            "there-0~6.damaged",
-                            "there-2~6",
-                            "there-3~6",
-                            "not-created-yet-0~11",
-                            "__metadata-0~0",
-                            "something else");
+    void deletesOnlyReplicasWhoseRemovalIsRecorded() throws IOException {
+        List<String> removed = List.of("gone-0~5", "gone-with-hyphens-1~4", "gone-2~5.damaged", "there-1~6");
+        List<String> kept = List.of("there-0~6", "there-0~6.damaged", "there-2~6", "__metadata-0~0", "something else");
+        List<String> unexplained =
+                List.of("lost-0~3", "lost-0~3.damaged", "lost-0~11", "same-id-as-gone-0~5", "there-3~6", "there-4~6");
+        for (String name :
+                Stream.of(removed, kept, unexplained).flatMap(List::stream).toList()) {
+            createDirectory(name);
         }
+        OrphanedReplicaCleaner cleaner = cleaner("there", Map.of(5L, "gone", 4L, "gone-with-hyphens"));
+
+        assertThat(cleaner.clean(any -> true, stopped::add)).isEqualTo(removed.size());
+
+        assertThat(root.resolve("replicas").toFile().list()).containsExactlyInAnyOrderElementsOf(kept);
+        assertThat(cleaner.orphans())
+                .allSatisfy(orphan -> assertThat(orphan.resolve("0001.log")).hasContent("records"))
+                .map(orphan -> orphan.getFileName().toString())
+                .containsExactlyInAnyOrderElementsOf(unexplained);
+        assertThat(stopped)
+                .map(ReplicaId::group)
+                .contains("gone-0~5", "lost-0~3")
+                .doesNotContainAnyElementsOf(kept);
+    }
+
+    @Test
+    void orphansDoNotReplaceEachOtherAndAreReportedUntilTheyAreDeleted() throws IOException {
+        OrphanedReplicaCleaner cleaner = cleaner("there", Map.of());
+        for (int i = 0; i < 2; i++) {
+            createDirectory("lost-0~3");
+            cleaner.clean(any -> true, stopped::add);
+        }
+        assertThat(cleaner.orphans()).hasSize(2);
+
+        FileStorage.delete(cleaner.orphans().get(0));
+        cleaner.refreshOrphans(Runnable::run);
+
+        assertThat(cleaner.orphans()).hasSize(1);
     }
 
     @Test
@@ -71,33 +80,36 @@ class OrphanedReplicaCleanerTest {
         for (ReplicaId replica : List.of(assigned, reassigned, new ReplicaId(name, 5, 0, 1))) {
             createDirectory(replica.group());
         }
-        List<ReplicaId> stopped = new ArrayList<>();
 
-        assertThat(new OrphanedReplicaCleaner(root, 1).delete(() -> metadata(name), any -> true, stopped::add))
+        assertThat(cleaner(name, Map.of(5L, name)).clean(any -> true, stopped::add))
                 .isEqualTo(2);
+
         assertThat(stopped).contains(reassigned);
-        assertThat(root.resolve(assigned.group())).exists();
+        assertThat(root.resolve("replicas").resolve(assigned.group())).exists();
     }
 
     @Test
     void rootDirectoryMayNotExist() throws IOException {
-        assertThat(new OrphanedReplicaCleaner(root.resolve("none"), 1)
-                        .delete(() -> ClusterMetadata.EMPTY, any -> true, replica -> {}))
-                .isZero();
+        assertThat(cleaner("there", Map.of()).clean(any -> true, stopped::add)).isZero();
     }
 
-    /**
-     * Partition 1 is on another broker, partition 2 is being reassigned to this one, and partition 3 is not known yet.
-     */
+    private OrphanedReplicaCleaner cleaner(String topic, Map<Long, String> deleted) {
+        MetadataView view = CaughtUpView.of(metadata(topic));
+        deleted.forEach(view::recordDeletion);
+        return new OrphanedReplicaCleaner(root, 1, view, new OpenLogs());
+    }
+
+    /** Partition 1 has left this broker, partition 2 is being reassigned to it, and partition 3 has never been on it. */
     private static ClusterMetadata metadata(String name) {
         TreeMap<Integer, Reassignment> reassignments = new TreeMap<>();
+        reassignments.put(1, new Reassignment(List.of(1), Optional.empty(), ReassignmentCause.REQUESTED, 8));
         reassignments.put(2, new Reassignment(List.of(2), Optional.of(List.of(1)), ReassignmentCause.REQUESTED, 9));
         TopicMetadata there = new TopicMetadata(
                 name,
                 6,
                 new UUID(0, 1),
                 1,
-                List.of(List.of(1), List.of(2), List.of(2)),
+                List.of(List.of(1), List.of(2), List.of(2), List.of(2)),
                 new TreeMap<>(),
                 new TreeMap<>(),
                 reassignments,
@@ -113,7 +125,8 @@ class OrphanedReplicaCleanerTest {
     }
 
     private void createDirectory(String name) throws IOException {
-        Path segment = Files.createDirectories(root.resolve(name)).resolve("0001.log");
+        Path segment =
+                Files.createDirectories(root.resolve("replicas").resolve(name)).resolve("0001.log");
         Files.writeString(segment, "records");
     }
 }

@@ -20,6 +20,7 @@ import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.Retention;
+import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -92,7 +93,7 @@ class ReplicaManagerTest {
                 new ReplicaOpenQueue(),
                 KIT.<LeaderDirectory.Command>createTestProbe().getRef(),
                 KIT.<ControllerCommand>createTestProbe().getRef(),
-                directory,
+                new OrphanedReplicaCleaner(directory, 1, view, new OpenLogs()),
                 Runnable::run));
     }
 
@@ -100,13 +101,33 @@ class ReplicaManagerTest {
     @ValueSource(booleans = {false, true})
     void topicThatIsDeletedBeforeItsReplicaStartsLosesItsFiles(boolean shardIsRunning, @TempDir Path directory)
             throws IOException {
-        Path files = Files.createDirectory(directory.resolve("orders-0~" + TOPIC_ID));
+        Path files = createFiles(directory);
         startWithReassignment(directory, shardIsRunning);
+        replica.expectMessage(ReplicaMessage.Open.INSTANCE);
+
+        view.recordDeletion(TOPIC_ID, "orders");
+        apply(new MetadataCommand.DeleteTopic(1, "orders", TOPIC_ID));
+
+        Await.untilAsserted(() -> assertThat(files).doesNotExist());
+        assertThat(directory.resolve("orphaned")).doesNotExist();
+    }
+
+    @Test
+    void topicThatVanishesWithoutARecordedDeletionKeepsItsFiles(@TempDir Path directory) throws IOException {
+        Path files = createFiles(directory);
+        startWithReassignment(directory, true);
         replica.expectMessage(ReplicaMessage.Open.INSTANCE);
 
         apply(new MetadataCommand.DeleteTopic(1, "orders", TOPIC_ID));
 
-        Await.untilAsserted(() -> assertThat(files).doesNotExist());
+        Await.untilAsserted(() -> assertThat(directory.resolve("orphaned").resolve(files.getFileName()))
+                .isNotEmptyDirectory());
+    }
+
+    private static Path createFiles(Path data) throws IOException {
+        Path replica = Files.createDirectories(data.resolve("replicas/orders-0~" + TOPIC_ID));
+        Files.writeString(replica.resolve("0001.log"), "records");
+        return replica;
     }
 
     @Test

@@ -8,6 +8,11 @@ import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.node.config.SettingsLoader;
+import io.millrace.raft.log.storage.DiskOperations;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.log.table.ReplicaTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -176,12 +181,42 @@ class DataDirectoryTest {
                 .hasMessageContaining("damaged");
         assertThat(Files.readString(metadataFile)).hasSize(good.length() / 2);
 
+        Files.writeString(metadataFile, good.replace("\"featureLevel\" : 0", "\"featureLevel\" : 1"));
+        assertThatThrownBy(() -> open(root, 1, "c")).hasMessageContaining("its checksum is wrong");
+
         Files.writeString(
                 metadataFile,
-                good.replace("\"formatVersion\" : " + DirectoryMetadata.FORMAT_VERSION, "\"formatVersion\" : 2"));
+                good.replace("checksum", "unknown")
+                        .replace("\"formatVersion\" : " + DirectoryMetadata.FORMAT_VERSION, "\"formatVersion\" : 2"));
         assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContaining("format version 2");
+    }
+
+    @Test
+    void missingReplicaTableMarksTheLogsExceptAfterAnUpgrade() throws IOException {
+        open(root, 1, "c").close();
+        Path file = root.resolve("broker.json");
+        Files.writeString(file, Files.readString(file).replace("checksum", "a").replace("hasReplicaTable", "b"));
+        Storage log = FileStorage.in(root.resolve("replicas/orders-0~5"));
+
+        for (LossMark expected : List.of(LossMark.NONE, LossMark.ACCEPTED)) {
+            try (DataDirectory directory = open(root, 1, "c")) {
+                directory.startReplicaTable(new DiskOperations()).close();
+            }
+            assertThat(LossMark.read(log)).isEqualTo(expected);
+            Files.delete(root.resolve(ReplicaTable.FILE));
+        }
+    }
+
+    @Test
+    void registeredDirectoryWithOnlyItsIdentityIsRefused() {
+        try (DataDirectory directory = open(root, 1, "c")) {
+            directory.register(5);
+
+            assertThatThrownBy(() -> directory.startReplicaTable(new DiskOperations()))
+                    .hasMessageContaining("the logs are missing");
+        }
     }
 
     @Test

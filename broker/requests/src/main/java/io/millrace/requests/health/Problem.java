@@ -14,7 +14,7 @@ public enum Problem {
             Severity.CRITICAL,
             "Start the brokers that hold the partition's replicas; a majority of them must run to elect a"
                     + " leader. After a failure, an election takes a few seconds. A replica that reports"
-                    + " REBUILDING_REPLICA has lost its disk and cannot vote, so the others must form a majority"
+                    + " REBUILDING_REPLICA has lost data and cannot vote, so the others must form a majority"
                     + " without it. If the majority is permanently lost, use millrace recover"
                     + " (see docs/guides/recovery.md)."),
     NO_CONTROLLER(
@@ -39,8 +39,9 @@ public enum Problem {
                     + " partitions wait. They resume when the disk does."),
     FAILED_REPLICA(
             Severity.CRITICAL,
-            "Check the broker's log and its disk, including the free inodes. After a lack of space, the replica"
-                    + " reopens by itself; otherwise restart the broker. The partition continues on its other replicas."),
+            "Check the broker's log and its disk, including the free inodes. After an I/O error, the replica"
+                    + " reopens by itself once the disk works. Otherwise run the command in the message, or restart the"
+                    + " broker. The partition continues on its other replicas."),
     DAMAGED_REPLICA(
             Severity.WARNING,
             "With three or more replicas, it is rebuilt automatically once all the others are running."
@@ -51,6 +52,15 @@ public enum Problem {
                     + " then becomes a voter again. To elect a leader, the other running replicas must be a"
                     + " majority of all replicas. Two of three are, but one of two is not (see"
                     + " docs/guides/recovery.md)."),
+    REPLICA_LOST_DATA(
+            Severity.WARNING,
+            "Start all other brokers that hold the partition. It waits for them if it has no leader, because they may have"
+                    + " the only copy of some records. The replica then catches up by itself. Check this broker's disk. Only if"
+                    + " the others are permanently lost or are not a majority, use millrace recover (see docs/guides/recovery.md)."),
+    ORPHANED_REPLICA(
+            Severity.WARNING,
+            "If its topic was deleted while this broker was away, delete the directory. Otherwise the cluster has lost"
+                    + " metadata, and this may be the only copy of its records. Export them with millrace log dump DIRECTORY."),
     RECOVERING_REPLICA(
             Severity.WARNING,
             "No action is needed if the broker has just started and is reading its logs. If this persists,"
@@ -103,8 +113,7 @@ public enum Problem {
     BROKER_WITHDRAWN(
             Severity.WARNING,
             "Check that broker's disk and its kernel log. The other brokers have taken over, except for partitions"
-                    + " with fewer than three replicas. It returns by itself when it makes progress again. After I/O"
-                    + " errors, repair the disk and restart the broker."),
+                    + " with fewer than three replicas. It returns by itself when it makes progress again."),
     LOGGING_STALLED(
             Severity.WARNING,
             "Check the disk of that file, or the program that reads the standard output (CONSOLE). The broker keeps"

@@ -1,11 +1,15 @@
 package io.millrace.broker.recovery;
 
 import io.millrace.protocol.record.CorruptRecordBatchException;
+import io.millrace.raft.log.storage.ReadOnlyStorage;
+import io.millrace.raft.log.table.LogBound;
+import io.millrace.raft.log.table.ReplicaTable;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -13,7 +17,8 @@ import picocli.CommandLine.Parameters;
 /** The command {@code millrace log verify}. */
 @Command(
         name = "verify",
-        description = "Check every checksum of a stopped broker's logs. Exits with 1 if any log is damaged.")
+        description =
+                "Check the checksums and the lengths of a stopped broker's logs. Exits with 1 if any log is damaged.")
 final class LogVerifyCommand implements Callable<Integer> {
     private final PrintStream out;
 
@@ -29,11 +34,20 @@ final class LogVerifyCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         Path parent = directory.resolve("replicas");
         List<Path> replicas = Files.isDirectory(parent) ? OfflineLog.replicasIn(parent) : List.of(directory);
-        OfflineLog.warnOfRedoLog(Files.isDirectory(parent) ? directory : directory.resolve("../.."), out);
+        Path data = Files.isDirectory(parent) ? directory : directory.resolve("../..");
+        // Until the redo log has been replayed, an intact log can be shorter than the table says.
+        boolean checksLengths = !OfflineLog.warnOfRedoLog(data, out) && Files.exists(data.resolve(ReplicaTable.FILE));
+        Optional<ReplicaTable> table =
+                checksLengths ? Optional.of(ReplicaTable.read(new ReadOnlyStorage(data))) : Optional.empty();
         int failed = 0;
         for (Path replica : replicas) {
             try (OfflineLog log = OfflineLog.open(replica)) {
                 OfflineLog.Summary found = log.verify(batch -> {});
+                Optional<String> loss = table.flatMap(rows ->
+                        LogBound.in(rows, replica.getFileName().toString()).lossAfter(found.last()));
+                if (loss.isPresent()) {
+                    throw new IOException("the log has lost data: " + loss.get());
+                }
                 out.println("OK      " + replica.getFileName() + ": " + found.records() + " records, end offset "
                         + found.endOffset() + ", last entry " + found.last().index() + " in term "
                         + found.last().term());

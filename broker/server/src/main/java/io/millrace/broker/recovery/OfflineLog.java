@@ -75,14 +75,16 @@ final class OfflineLog implements Closeable {
         return new OfflineLog(directory, new ReadOnlyStorage(directory));
     }
 
-    /** Prints a warning if the redo log of this data directory has not been replayed. */
-    static void warnOfRedoLog(Path dataDirectory, PrintStream out) throws IOException {
+    /** Prints a warning and returns true if the redo log of this data directory has not been replayed. */
+    static boolean warnOfRedoLog(Path dataDirectory, PrintStream out) throws IOException {
         Path redo = dataDirectory.resolve("redo");
         if (Files.isDirectory(redo) && RedoReplay.isPending(new ReadOnlyStorage(redo))) {
             out.println("WARNING: the redo log has not been replayed. The logs can lack acknowledged"
                     + " records or look damaged. To replay it, start the broker, or run 'millrace recover' without"
                     + " --confirm.");
+            return true;
         }
+        return false;
     }
 
     /** Opens the entries that precede a damaged frame. Throws {@code damage} if it is not in a segment. */
@@ -117,6 +119,10 @@ final class OfflineLog implements Closeable {
                     .sorted()
                     .toList();
         }
+    }
+
+    LogPosition last() {
+        return log.lastPosition();
     }
 
     boolean isMetadata() {

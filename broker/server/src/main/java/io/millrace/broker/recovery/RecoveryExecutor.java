@@ -13,6 +13,7 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.membership.MembershipCodec;
@@ -86,6 +87,9 @@ final class RecoveryExecutor {
     }
 
     private void makeSoleVoter(PartitionPlan partition) throws IOException {
+        // The operator has accepted that this log may be incomplete.
+        LossMark.clear(
+                FileStorage.in(directory.replicas().resolve(partition.source().group())));
         try (SegmentedLog log = open(partition.source().group(), OffsetReader.recordBatches())) {
             long next = partition.log().last().index() + 1;
             log.truncateFrom(next); // removes the entries of an interrupted attempt

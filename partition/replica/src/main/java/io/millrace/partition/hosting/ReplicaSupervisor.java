@@ -21,8 +21,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sharded entity that supervises one replica. When the replica has quarantined a corrupted log, or its disk has
- * free space again, the supervisor replaces it with a fresh instance, as a broker restart would. A replica that has
+ * The sharded entity that supervises one replica. When the replica has quarantined a corrupted log, or its disk works
+ * again after an error, the supervisor replaces it with a fresh instance, as a broker restart would. A replica that has
  * failed permanently keeps running to report its error.
  *
  * <p>Only messages addressed by {@link ReplicaId} pass through the supervisor. Callers that have the replica's ActorRef
@@ -43,7 +43,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     /**
      * The parameters of one replica instance.
      *
-     * @param reopenAfter the minimum delay before a restart if the disk is full; it grows with each unsuccessful
+     * @param reopenAfter the minimum delay before a restart after a disk error; it grows with each unsuccessful
      *     restart
      * @param supervisor notified when the replica has closed its files and can be replaced. The replica keeps
      *     responding to requests until it receives {@link ReplicaMessage.Stop}.

@@ -45,14 +45,15 @@ import io.millrace.raft.log.LogClosedException;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.Disk;
+import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
-import io.millrace.raft.runtime.JournalOutOfSpace;
 import io.millrace.raft.runtime.RaftActor;
 import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.RaftContext;
 import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.runtime.RaftGroup;
+import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.raft.snapshot.StateMachine;
 import java.util.Optional;
 import java.util.TreeSet;
@@ -127,7 +128,10 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         ReplicaId id = spec.get().id();
         return ReplicaSupervisor.create(
                 context.monotonicMillis(),
-                () -> context.disk().delete(id),
+                () -> {
+                    context.disk().delete(id);
+                    context.openLogs().onDeleted(id);
+                },
                 supervision -> Behaviors.setup(actor -> Behaviors.withTimers(timers -> new PartitionActor(
                         actor, timers, spec, settings, clusterRole, supervision, context, observer))));
     }
@@ -358,8 +362,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             restarting = true;
             stop("the replica is restarting after setting its damaged log aside");
         } else if (event instanceof RaftEvent.Failed failed) {
-            state.setOutOfSpace(failed.outOfSpace());
-            fail(failed.problem());
+            if (failed.ioError()) {
+                failUntilDiskWorks(failed.problem());
+            } else {
+                fail(failed.problem());
+            }
         } else {
             throw new IllegalStateException("Unhandled Raft event: " + event);
         }
@@ -382,7 +389,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         if (corruption.isPresent() || LogClosedException.isCauseOf(failure)) {
             eventQueue.discardLogEvents();
         } else if (failure != null) {
-            fail("cannot read the log: " + failure.getMessage());
+            failUntilDiskWorks("cannot read the log: " + failure.getMessage());
         } else {
             state.offsets().resolve(result.index(), result.nextOffset());
             eventQueue.resume();
@@ -411,7 +418,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
         @Override
         public void onFailure(String reason) {
-            fail(reason);
+            failUntilDiskWorks(reason);
         }
     }
 
@@ -459,7 +466,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onRaftFailed(ChildFailed failed) {
-        JournalOutOfSpace.publishIfOutOfSpace(failed.getCause(), getContext().getSystem());
+        StorageFailure.publishIfJournalFailed(failed.getCause(), getContext().getSystem());
         return onRaftStopped(String.valueOf(failed.getCause()));
     }
 
@@ -477,12 +484,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onRetryOpen() {
-        if (!raftStopped || !disk.space().hasReserve()) {
+        if (!raftStopped || !disk.space().hasReserve() || disk.isFailing()) {
             timers.startSingleTimer(RetryOpen.INSTANCE, supervision.reopenAfter());
             return this;
         }
-        String reason = state.isOutOfSpace() ? "the disk has free space" : "file descriptors may be available now";
-        getContext().getLog().info("Reopening {}: {}", state.id(), reason);
+        getContext().getLog().info("Reopening {} after a disk error", state.id());
         requestRestart();
         return this;
     }
@@ -504,10 +510,18 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     /**
-     * Stops the replica after a fault. The actor stays alive, to report the reason to every request. The latest writes
-     * may or may not be on disk, so only a broker restart reopens the log. The exceptions are a full disk and a lack of
-     * file descriptors, after which the replica retries by itself.
+     * Stops the replica after an I/O error, and replaces it once the disk works. The failed operation is never repeated,
+     * because a second fsync can succeed without the data. The new replica runs the log through recovery instead.
      */
+    private void failUntilDiskWorks(String reason) {
+        if (!state.isStopped()) {
+            state.setOutOfSpace(OutOfSpace.matchesMessage(reason));
+            fail(reason);
+            timers.startSingleTimer(RetryOpen.INSTANCE, supervision.reopenAfter());
+        }
+    }
+
+    /** Stops the replica after a fault. The actor stays alive, to report the reason to every request. */
     private void fail(String reason) {
         if (state.isStopped()) {
             return;
@@ -515,10 +529,6 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         getContext().getLog().error("{} has failed: {}", state.id(), reason);
         stop(reason);
         getContext().stop(raft); // A replica that cannot serve must neither lead nor vote.
-        // Java reports EMFILE and ENFILE only as text.
-        if (state.isOutOfSpace() || reason.contains("Too many open files")) {
-            timers.startSingleTimer(RetryOpen.INSTANCE, supervision.reopenAfter());
-        }
     }
 
     /** Stops serving for good, and completes every pending request. */

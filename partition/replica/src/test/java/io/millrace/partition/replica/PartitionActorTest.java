@@ -23,7 +23,7 @@ import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
-import io.millrace.raft.runtime.JournalOutOfSpace;
+import io.millrace.raft.runtime.StorageFailure;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -388,8 +388,8 @@ class PartitionActorTest {
     @Test
     void journalOutOfSpaceIsPublishedToTheBroker() {
         PersistenceTestKit journal = PersistenceTestKit.create(kit.system());
-        TestProbe<JournalOutOfSpace> broker = kit.createTestProbe();
-        kit.system().eventStream().tell(new EventStream.Subscribe<>(JournalOutOfSpace.class, broker.getRef()));
+        TestProbe<StorageFailure> broker = kit.createTestProbe();
+        kit.system().eventStream().tell(new EventStream.Subscribe<>(StorageFailure.class, broker.getRef()));
         try (ReplicaGroup group = group(1)) {
             group.awaitLeader(0);
             journal.failNextPersisted(

@@ -112,6 +112,7 @@ class StorageFaultTest {
     void leaderWithAFailedFsyncStopsLogsOneErrorAndIsReplaced() {
         produceSome();
         onceInThisSystem(LoggingTestKit.empty().withLogLevel(Level.ERROR)).expect(KIT.system(), () -> {
+            disk(leader).failing(true);
             disk(leader).storage.failFlushAfter(0);
             group.produce(
                     // any outcome is valid: the followers may have committed the record before the disk failed
@@ -128,9 +129,10 @@ class StorageFaultTest {
     }
 
     @Test
-    void replicaDoesNoMoreIoAfterAFailedWriteUntilRestarted() {
+    void replicaDoesNoMoreIoAfterAFailedWriteUntilTheDiskWorks() {
         produceSome();
         awaitCaughtUp(follower);
+        disk(follower).failing(true);
         disk(follower).storage.failWriteAfter(0);
         produceSome();
         awaitFailed(follower, "cannot write to the log: Input/output error");
@@ -141,8 +143,7 @@ class StorageFaultTest {
         assertThat(disk(follower).storage.writes()).isEqualTo(writes);
         assertThat(disk(follower).storage.flushes()).isEqualTo(fsyncs);
 
-        group.stop(follower);
-        group.start(follower);
+        disk(follower).failing(false);
         awaitCaughtUp(follower);
         assertThat(group.status(leader).term()).isEqualTo(first.term());
     }

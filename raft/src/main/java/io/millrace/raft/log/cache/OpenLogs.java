@@ -2,10 +2,14 @@ package io.millrace.raft.log.cache;
 
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.redo.RedoLog;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.routing.MemberId;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -17,14 +21,44 @@ public final class OpenLogs {
     private final ValidatedSliceCache slices = new ValidatedSliceCache(ValidatedSliceCache.CAPACITY);
 
     private final Optional<RedoLog> redoLog;
+    private final Optional<ReplicaTable> table;
+    private final Map<MemberId, String> dataLosses = new ConcurrentHashMap<>();
 
-    /** Creates an instance whose logs share no fsyncs. */
+    /** Creates an instance whose logs share no fsyncs, and have no replica table. */
     public OpenLogs() {
-        this.redoLog = Optional.empty();
+        this(Optional.empty(), Optional.empty());
     }
 
-    public OpenLogs(RedoLog redoLog) {
-        this.redoLog = Optional.of(redoLog);
+    public OpenLogs(Optional<RedoLog> redoLog, Optional<ReplicaTable> table) {
+        this.redoLog = redoLog;
+        this.table = table;
+    }
+
+    public Optional<ReplicaTable> table() {
+        return table;
+    }
+
+    /** Removes the rows of a replica whose files have been deleted. Blocks. */
+    public void onDeleted(MemberId replica) {
+        table.ifPresent(rows -> {
+            rows.row(RowKind.JOURNAL, replica.persistenceId()).remove();
+            rows.row(RowKind.COMPACTED_LOG, replica.group()).remove();
+            rows.row(RowKind.LOG, replica.group()).remove();
+        });
+    }
+
+    /** Records why a member has lost its vote, until {@link #onRecovered} or {@link #unregister} is called. */
+    public void onDataLoss(MemberId replica, String loss) {
+        dataLosses.put(replica, loss);
+    }
+
+    public void onRecovered(MemberId replica) {
+        dataLosses.remove(replica);
+    }
+
+    /** Returns a view of the members that cannot vote because they have lost data, each with a description of the loss. */
+    public Map<MemberId, String> dataLosses() {
+        return Collections.unmodifiableMap(dataLosses);
     }
 
     public Optional<RedoLog> redoLog() {
@@ -50,6 +84,7 @@ public final class OpenLogs {
 
     public void unregister(MemberId replica) {
         logs.remove(replica.entityId());
+        dataLosses.remove(replica);
     }
 
     /** Returns the first log whose replica name sorts after the given one, if any. */

@@ -5,6 +5,7 @@ import io.millrace.raft.log.storage.BufferPool;
 import io.millrace.raft.log.storage.ChannelFile;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.log.table.LowerBound;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -106,9 +107,15 @@ final class RedoFile implements Closeable {
                 position += padded(group.limit());
                 expected = position;
             }
+            end = expected;
         } finally {
             BufferPool.SHARED.release(group);
         }
+    }
+
+    /** Returns this file's number, and the position after the last group that was appended or read. */
+    LowerBound end() {
+        return new LowerBound(Long.parseLong(name, 0, name.indexOf('-'), 10), end);
     }
 
     private boolean isOneGroup(long start, long end) throws IOException {

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,8 +15,11 @@ import org.jspecify.annotations.Nullable;
  * copies its record without a lock. The commit thread, which all partitions share, therefore copies nothing.
  */
 final class RedoGroup {
+    /** The caller that waits for one record. {@link RedoLog.Handle#append} describes the components. */
+    record Waiter(BooleanSupplier onLogged, CompletableFuture<Void> durable) {}
+
     private @Nullable ByteBuffer buffer;
-    private final List<CompletableFuture<Void>> waiting = new ArrayList<>();
+    private final List<Waiter> waiting = new ArrayList<>();
     private final Semaphore copied = new Semaphore(0);
     private volatile @Nullable Throwable failure;
     private int sizeBytes;
@@ -32,15 +36,15 @@ final class RedoGroup {
         return sizeBytes;
     }
 
-    /** Returns one future for each record, in their order. */
-    List<CompletableFuture<Void>> waiting() {
+    /** Returns one waiter for each record, in their order. */
+    List<Waiter> waiting() {
         return waiting;
     }
 
     /** Returns the position of the next record, which the caller must pass to {@link #copy}. */
-    int reserve(int bytes, CompletableFuture<Void> durable) {
+    int reserve(int bytes, Waiter waiter) {
         int position = RedoFile.HEADER_BYTES + sizeBytes;
-        waiting.add(durable);
+        waiting.add(waiter);
         sizeBytes += bytes;
         return position;
     }

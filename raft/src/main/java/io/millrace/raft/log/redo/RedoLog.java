@@ -8,6 +8,9 @@ import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.log.table.LowerBound;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.model.Invariant;
 import io.millrace.raft.model.Payload;
 import io.netty.util.concurrent.DefaultThreadFactory;
@@ -22,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -83,6 +87,7 @@ public final class RedoLog implements AutoCloseable {
 
     private final Storage directory;
     private final RedoReplay.Logs replicas;
+    private final ReplicaTable table;
     private final long bytesMax;
     private final Threads threads;
     private final LongSupplier salts;
@@ -120,12 +125,14 @@ public final class RedoLog implements AutoCloseable {
     RedoLog(
             Storage directory,
             RedoReplay.Logs replicas,
+            ReplicaTable table,
             long bytesMax,
             Threads threads,
             LongSupplier salts,
             LongConsumer fsyncNanos) {
         this.directory = directory;
         this.replicas = replicas;
+        this.table = table;
         this.bytesMax = bytesMax;
         this.threads = threads;
         this.salts = salts;
@@ -135,15 +142,20 @@ public final class RedoLog implements AutoCloseable {
     /**
      * Replays the redo log, and starts its threads. No log may be open yet.
      *
-     * @param replicas the parent of the logs' directories
+     * @param table the table in which those logs have their rows
      * @param bytesMax the size on disk at which appends are refused; a checkpoint starts at half of it
      * @param fsyncNanos receives the duration of each group's write and fsync
      * @throws IOException if the disk fails
      */
     public static RedoLog start(
-            Path directory, Path replicas, long bytesMax, LongConsumer fsyncNanos, DiskOperations operations)
+            Path directory,
+            RedoReplay.Logs replicas,
+            ReplicaTable table,
+            long bytesMax,
+            LongConsumer fsyncNanos,
+            DiskOperations operations)
             throws IOException {
-        RedoReplay.run(directory, replicas);
+        RedoReplay.run(directory, replicas, table);
         Storage storage = operations.track(FileStorage.in(directory));
         ExecutorService commits = Executors.newSingleThreadExecutor(new DefaultThreadFactory("redo-commit", true));
         ScheduledExecutorService checkpoints =
@@ -157,8 +169,8 @@ public final class RedoLog implements AutoCloseable {
                     checkpoints.shutdown();
                 },
                 System::nanoTime);
-        RedoLog log = new RedoLog(
-                storage, RedoReplay.Logs.in(replicas), bytesMax, threads, new SecureRandom()::nextLong, fsyncNanos);
+        RedoLog log =
+                new RedoLog(storage, replicas, table, bytesMax, threads, new SecureRandom()::nextLong, fsyncNanos);
         var unused = checkpoints.scheduleWithFixedDelay(
                 log::checkpoint, CHECKPOINT_SECONDS, CHECKPOINT_SECONDS, TimeUnit.SECONDS);
         return log;
@@ -223,16 +235,23 @@ public final class RedoLog implements AutoCloseable {
         /**
          * Logs frames that have been added to a segment. Does not block.
          *
+         * @param onLogged called on another thread after the fsync. It stages the log's row in the replica table, or
+         *     returns false if the frames are useless because earlier ones were not logged.
          * @param durable completed on another thread when they are durable. If it fails, the caller must fsync the segment.
          * @throws IOException if a write or an fsync of the segment has failed
          */
-        public void append(SegmentWriter writer, long position, List<Payload> frames, CompletableFuture<Void> durable)
+        public void append(
+                SegmentWriter writer,
+                long position,
+                List<Payload> frames,
+                BooleanSupplier onLogged,
+                CompletableFuture<Void> durable)
                 throws IOException {
             SegmentHeader header = writer.segment().header();
             RedoRecord record = new RedoRecord(log, header.firstIndex(), header.salt(), position, frames);
             writer.defer(record.length(), unwrittenBytes);
             logs.put(log, new Latest(writer, durable));
-            enqueue(record, durable);
+            enqueue(record, new RedoGroup.Waiter(onLogged, durable));
             TaskBatch.afterwards(scheduleCommit);
         }
 
@@ -272,13 +291,10 @@ public final class RedoLog implements AutoCloseable {
             try {
                 awaitCommit(latest.durable());
                 latest.segment().flushDeferred();
-                // Twice, because a corrupt last group looks like a torn one.
-                for (int i = 0; i < 2; i++) {
-                    CompletableFuture<Void> durable = new CompletableFuture<>();
-                    enqueue(RedoRecord.barrier(log), durable);
-                    awaitCommit(durable);
-                    durable.join();
-                }
+                // Replay drops a damaged last group as an unfinished write. Write the barrier twice, because losing it
+                // would restore truncated entries. Either copy is enough, so the table records only the first.
+                writeBarrier(RedoLog.this::stageBarrierPosition);
+                writeBarrier(() -> true);
                 logs.remove(log);
             } catch (IOException | CompletionException e) {
                 checkpointAfter(e); // It deletes the records instead.
@@ -287,6 +303,20 @@ public final class RedoLog implements AutoCloseable {
                 }
             }
         }
+
+        private void writeBarrier(BooleanSupplier onLogged) {
+            CompletableFuture<Void> durable = new CompletableFuture<>();
+            enqueue(RedoRecord.barrier(log), new RedoGroup.Waiter(onLogged, durable));
+            awaitCommit(durable);
+            durable.join();
+        }
+    }
+
+    /** Records that the existing files must not be replayed if the group that was just written has been cut off. */
+    private boolean stageBarrierPosition() {
+        LowerBound end = Objects.requireNonNull(current).end();
+        names.forEach(name -> table.row(RowKind.REDO_BARRIER, name).stageRaise(end));
+        return true;
     }
 
     private void scheduleCommit() {
@@ -304,7 +334,7 @@ public final class RedoLog implements AutoCloseable {
         }
     }
 
-    private void enqueue(RedoRecord record, CompletableFuture<Void> durable) {
+    private void enqueue(RedoRecord record, RedoGroup.Waiter waiter) {
         int bytes = record.sizeBytes();
         RedoGroup group;
         int position;
@@ -314,7 +344,7 @@ public final class RedoLog implements AutoCloseable {
                 group = new RedoGroup();
                 queue.add(group);
             }
-            position = group.reserve(bytes, durable);
+            position = group.reserve(bytes, waiter);
         }
         queuedBytes.addAndGet(bytes);
         group.copy(record, position);
@@ -346,11 +376,18 @@ public final class RedoLog implements AutoCloseable {
         queuedBytes.addAndGet(-group.sizeBytes());
         try {
             write(group.awaitRecords(), group.waiting().size());
-            group.waiting().forEach(durable -> durable.complete(null));
+            for (RedoGroup.Waiter waiter : group.waiting()) {
+                if (!waiter.onLogged().getAsBoolean()) {
+                    waiter.durable()
+                            .completeExceptionally(new IOException("an earlier append has not reached the redo log"));
+                }
+            }
+            table.writeStaged(); // One write for all logs, before any of them acknowledges.
+            group.waiting().forEach(waiter -> waiter.durable().complete(null));
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
             onFailure("write to", e);
             closeCurrent();
-            group.waiting().forEach(durable -> durable.completeExceptionally(e));
+            group.waiting().forEach(waiter -> waiter.durable().completeExceptionally(e));
         } finally {
             group.release();
         }
@@ -438,6 +475,7 @@ public final class RedoLog implements AutoCloseable {
         } finally {
             writeLock.unlock();
         }
+        obsolete.forEach(name -> table.row(RowKind.REDO_BARRIER, name).remove());
         fileBytes.addAndGet(-obsoleteBytes);
         failing = false;
         checkpointScheduled.set(false);
@@ -477,7 +515,7 @@ public final class RedoLog implements AutoCloseable {
             // The new file may have a barrier. No further one can follow, because it would wait for this checkpoint.
             List<String> files = new ArrayList<>(sealFiles());
             files.retainAll(directory.list()); // An earlier checkpoint may have failed after deleting some.
-            new RedoReplay(replicas, failed::containsKey).replay(directory, files, (problem, oneGroup) -> {
+            new RedoReplay(replicas, table, failed::containsKey).replay(directory, files, (problem, oneGroup) -> {
                 throw new IOException(problem);
             });
         }

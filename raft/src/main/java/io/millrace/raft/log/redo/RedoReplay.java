@@ -4,6 +4,10 @@ import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.log.table.LowerBound;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.log.table.RowKind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -15,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -26,17 +31,25 @@ import org.slf4j.LoggerFactory;
  * <p>A corrupt group does not say which logs had records in it, so all logs get a {@link LossMark}. The other groups are
  * still replayed. Each barrier is in two groups. Records before a gap that may hold both are skipped, because they may
  * have been cancelled.
+ *
+ * <p>A redo log that has lost its end, or whole files, looks intact. The affected logs then end before their rows in the
+ * {@link ReplicaTable}, which they detect when they open. The table also shows whether the lost part had a barrier.
  */
 public final class RedoReplay {
     private static final Logger LOG = LoggerFactory.getLogger(RedoReplay.class);
 
     /** Finds the directory of a log, unless it has been deleted. */
-    interface Logs {
+    public interface Logs {
         Optional<Storage> find(String name) throws IOException;
 
         List<String> names() throws IOException;
 
-        static Logs in(Path replicas) {
+        /**
+         * Returns the logs in the subdirectories of {@code replicas}.
+         *
+         * @param excluded the logs that never use the redo log
+         */
+        static Logs in(Path replicas, Set<String> excluded) {
             return new Logs() {
                 @Override
                 public Optional<Storage> find(String name) throws IOException {
@@ -46,7 +59,9 @@ public final class RedoReplay {
 
                 @Override
                 public List<String> names() throws IOException {
-                    return FileStorage.in(replicas).list();
+                    return FileStorage.in(replicas).list().stream()
+                            .filter(name -> !excluded.contains(name))
+                            .toList();
                 }
             };
         }
@@ -56,6 +71,7 @@ public final class RedoReplay {
     private record Target(long salt, @Nullable StorageFile file) {}
 
     private final Logs logs;
+    private final ReplicaTable table;
     private final Predicate<String> selected;
     /** The number of gaps that may hide a barrier, and that the replay has not passed yet. */
     private int wideGapsAhead;
@@ -66,20 +82,20 @@ public final class RedoReplay {
     /** The segment of each log's latest record. */
     private final Map<String, Target> targets = new LinkedHashMap<>();
 
-    RedoReplay(Logs logs, Predicate<String> selected) {
+    RedoReplay(Logs logs, ReplicaTable table, Predicate<String> selected) {
         this.logs = logs;
+        this.table = table;
         this.selected = selected;
     }
 
     /**
      * Replays and empties a redo log, if one exists. No log may be open.
      *
-     * @param replicas the parent of the logs' directories
      * @throws IOException if the disk fails
      */
-    public static void run(Path directory, Path replicas) throws IOException {
+    public static void run(Path directory, Logs logs, ReplicaTable table) throws IOException {
         if (Files.isDirectory(directory)) {
-            run(FileStorage.in(directory), Logs.in(replicas));
+            run(FileStorage.in(directory), logs, table);
         }
     }
 
@@ -88,18 +104,19 @@ public final class RedoReplay {
         return !RedoFile.names(directory).isEmpty();
     }
 
-    static void run(Storage directory, Logs logs) throws IOException {
+    static void run(Storage directory, Logs logs, ReplicaTable table) throws IOException {
         directory.delete(RedoFile.SPARE);
         directory.syncDirectory(); // A power failure must not bring back a file that a killed process deleted.
         List<String> names = RedoFile.names(directory);
         if (!names.isEmpty()) {
             LOG.info("Replaying the redo log in {} after an unclean shutdown", directory);
             List<String> problems = new ArrayList<>();
-            new RedoReplay(logs, log -> true).replay(directory, names, (problem, oneGroup) -> problems.add(problem));
+            new RedoReplay(logs, table, log -> true)
+                    .replay(directory, names, (problem, oneGroup) -> problems.add(problem));
             if (!problems.isEmpty()) {
                 LOG.error(
                         "The redo log has lost data: {}. The replicas on this broker cannot vote until they have"
-                                + " caught up. See \"The redo log is corrupt\" in docs/guides/recovery.md",
+                                + " caught up. See \"A replica has lost data\" in docs/guides/recovery.md",
                         problems.get(0));
                 for (String log : logs.names()) {
                     Optional<Storage> storage = logs.find(log);
@@ -110,6 +127,8 @@ public final class RedoReplay {
             }
             RedoFile.deleteInOrder(directory, names);
         }
+        table.names(RowKind.REDO_BARRIER)
+                .forEach(name -> table.row(RowKind.REDO_BARRIER, name).remove());
     }
 
     /** Writes the records of these files, which must include the newest one, and flushes their segments. */
@@ -152,11 +171,19 @@ public final class RedoReplay {
         }
     }
 
-    private static void read(Storage directory, List<String> names, RedoFile.Visitor visitor, RedoFile.GapVisitor gaps)
+    private void read(Storage directory, List<String> names, RedoFile.Visitor visitor, RedoFile.GapVisitor gaps)
             throws IOException {
+        Map<Long, Long> lengthsByNumber = new HashMap<>();
         for (String name : names) {
             try (RedoFile file = new RedoFile(name, directory.open(name))) {
                 file.read(visitor, gaps);
+                lengthsByNumber.put(file.end().epoch(), file.end().position());
+            }
+        }
+        for (String name : names) {
+            LowerBound barrierEnd = table.row(RowKind.REDO_BARRIER, name).get();
+            if (lengthsByNumber.getOrDefault(barrierEnd.epoch(), 0L) < barrierEnd.position()) {
+                gaps.visit("file " + barrierEnd.epoch() + " ends before byte " + barrierEnd.position(), false);
             }
         }
     }

@@ -4,6 +4,7 @@ import io.millrace.raft.routing.MemberId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
@@ -24,17 +25,22 @@ public interface Disk {
     /** Returns the free space level as of the last check. Thread-safe and non-blocking. */
     DiskSpace space();
 
+    /** Returns whether the last test of the disk failed with an I/O error. Thread-safe and non-blocking. */
+    default boolean isFailing() {
+        return false;
+    }
+
     /**
      * Returns a disk backed by a file system directory.
      *
      * @param directory contains one subdirectory per replica, named after its group
      */
     static Disk in(Path directory, Supplier<DiskSpace> space) {
-        return in(directory, space, storage -> storage);
+        return in(directory, space, () -> false, storage -> storage);
     }
 
-    /** Like {@link #in(Path, Supplier)}, with a wrapper around each replica's storage. */
-    static Disk in(Path directory, Supplier<DiskSpace> space, UnaryOperator<Storage> wrapper) {
+    /** Like {@link #in(Path, Supplier)}, with a source for {@link #isFailing} and a wrapper around each replica's storage. */
+    static Disk in(Path directory, Supplier<DiskSpace> space, BooleanSupplier failing, UnaryOperator<Storage> wrapper) {
         return new Disk() {
             @Override
             public Storage storageOf(MemberId replica) throws IOException {
@@ -58,6 +64,11 @@ public interface Disk {
             @Override
             public DiskSpace space() {
                 return space.get();
+            }
+
+            @Override
+            public boolean isFailing() {
+                return failing.getAsBoolean();
             }
         };
     }

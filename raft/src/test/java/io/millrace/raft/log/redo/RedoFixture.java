@@ -2,6 +2,9 @@ package io.millrace.raft.log.redo;
 
 import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.ReplicaTable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
@@ -19,14 +22,26 @@ public final class RedoFixture {
     LongSupplier clockNanos = () -> 0;
     Executor flushes = Runnable::run;
     public final RedoLog log;
+    final ReplicaTable table;
     public final BlockingQueue<Runnable> commits = new LinkedBlockingQueue<>();
     final Queue<Runnable> checkpoints = new ArrayDeque<>();
 
     public RedoFixture(SimulatedStorage storage, Function<String, Storage> replicas, long bytesMax, Random random) {
+        this(storage, replicas, newTable(), bytesMax, random);
+    }
+
+    RedoFixture(
+            SimulatedStorage storage,
+            Function<String, Storage> replicas,
+            ReplicaTable table,
+            long bytesMax,
+            Random random) {
+        this.table = table;
         this.storage = storage;
         this.log = new RedoLog(
                 storage,
                 logsOf(name -> Optional.of(replicas.apply(name))),
+                table,
                 bytesMax,
                 new RedoLog.Threads(
                         commits::add,
@@ -37,6 +52,14 @@ public final class RedoFixture {
                 random::nextLong,
                 nanos -> {});
         log.policy().onGroup(2);
+    }
+
+    private static ReplicaTable newTable() {
+        try {
+            return ReplicaTable.read(new SimulatedStorage());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     static RedoReplay.Logs logsOf(Function<String, Optional<Storage>> logs, String... names) {

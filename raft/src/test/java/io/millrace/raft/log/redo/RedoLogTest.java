@@ -14,6 +14,9 @@ import io.millrace.raft.log.storage.DiskOperations;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.storage.OutOfSpace;
 import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.LogBound;
+import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.model.Entry;
 import io.millrace.testing.Await;
 import java.io.IOException;
@@ -24,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -40,7 +44,12 @@ class RedoLogTest {
     private final List<Entry> entries = new ArrayList<>();
 
     private SegmentedLog open(Storage directory, String name) throws IOException {
-        return SegmentedLog.openShared(directory, LogSettings.DEFAULT, OffsetReader.recordBatches(), redo.handle(name));
+        return SegmentedLog.openShared(
+                directory,
+                LogSettings.DEFAULT,
+                OffsetReader.recordBatches(),
+                redo.handle(name),
+                LogBound.in(redo.table, name));
     }
 
     private void append(SegmentedLog log) throws IOException {
@@ -54,7 +63,7 @@ class RedoLogTest {
     }
 
     private List<Entry> replay() throws IOException {
-        RedoReplay.run(redo.storage, RedoFixture.logsOf(name -> Optional.of(storage), "a"));
+        RedoReplay.run(redo.storage, RedoFixture.logsOf(name -> Optional.of(storage), "a"), redo.table);
         return SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.recordBatches())
                 .read(1, 100, 1 << 20);
     }
@@ -122,8 +131,8 @@ class RedoLogTest {
         RedoGroup group = new RedoGroup();
         RedoRecord slow = RedoRecord.barrier("slow");
         RedoRecord fast = RedoRecord.barrier("fast");
-        int slowPosition = group.reserve(slow.sizeBytes(), new CompletableFuture<>());
-        group.copy(fast, group.reserve(fast.sizeBytes(), new CompletableFuture<>()));
+        int slowPosition = group.reserve(slow.sizeBytes(), new RedoGroup.Waiter(() -> true, new CompletableFuture<>()));
+        group.copy(fast, group.reserve(fast.sizeBytes(), new RedoGroup.Waiter(() -> true, new CompletableFuture<>())));
         FutureTask<ByteBuffer> records = new FutureTask<>(group::awaitRecords);
         Thread commit = new Thread(records);
         commit.start();
@@ -170,7 +179,8 @@ class RedoLogTest {
 
         redo.storage.crash(new Random(1));
         disks.forEach(disk -> disk.crash(new Random(1)));
-        RedoReplay.run(redo.storage, RedoFixture.logsOf(name -> Optional.of(disks.get(Integer.parseInt(name)))));
+        RedoReplay.run(
+                redo.storage, RedoFixture.logsOf(name -> Optional.of(disks.get(Integer.parseInt(name)))), redo.table);
         for (SimulatedStorage disk : disks) {
             assertThat(SegmentedLog.open(disk, LogSettings.DEFAULT, OffsetReader.recordBatches())
                             .read(1, 300, 1 << 30))
@@ -226,7 +236,10 @@ class RedoLogTest {
             SimulatedStorage busy = storage.copy();
             damaged.flipBit(damaged.list().get(0), position, position % 8);
 
-            RedoReplay.run(damaged, RedoFixture.logsOf(name -> Optional.of(name.equals("a") ? busy : idle), "a", "b"));
+            RedoReplay.run(
+                    damaged,
+                    RedoFixture.logsOf(name -> Optional.of(name.equals("a") ? busy : idle), "a", "b"),
+                    redo.table);
 
             idle.crash(new Random(position));
             assertThat(List.of(LossMark.read(busy), LossMark.read(idle))).containsOnly(LossMark.SUSPECTED);
@@ -254,6 +267,20 @@ class RedoLogTest {
     }
 
     @Test
+    void truncatedEntriesStayAwayAlthoughTheFileIsCutBeforeTheBarriers() throws IOException {
+        redo = new RedoFixture(new SimulatedStorage(), name -> storage, 1 << 20, new Random(1));
+        SegmentedLog log = open(storage, "a");
+        append(log);
+        append(log);
+        log.truncateFrom(2);
+        redo.storage.truncateExternally(redo.storage.list().get(0), 2 * ChannelFile.BLOCK_BYTES);
+
+        assertThat(replay()).isEqualTo(entries.subList(0, 1));
+        assertThat(LossMark.read(storage)).isEqualTo(LossMark.SUSPECTED);
+        assertThat(redo.table.names(RowKind.REDO_BARRIER)).isEmpty();
+    }
+
+    @Test
     void sharingStartsWithConcurrentFsyncsAndEndsWhenNothingIsShared() {
         RedoPolicy policy = new RedoPolicy();
         policy.onFsyncStarted();
@@ -274,12 +301,19 @@ class RedoLogTest {
         Path segment = root.resolve("a").resolve(SegmentHeader.fileName(1));
         entries.addAll(entriesAfter(entries, 5, 1, 1_000));
         byte[] beforeAppend;
-        try (RedoLog real = RedoLog.start(root.resolve("redo"), root, 1 << 20, nanos -> {}, new DiskOperations());
+        try (RedoLog real = RedoLog.start(
+                        root.resolve("redo"),
+                        RedoReplay.Logs.in(root, Set.of()),
+                        redo.table,
+                        1 << 20,
+                        nanos -> {},
+                        new DiskOperations());
                 SegmentedLog log = SegmentedLog.openShared(
                         FileStorage.in(root.resolve("a")),
                         LogSettings.DEFAULT,
                         OffsetReader.recordBatches(),
-                        real.handle("a", () -> true))) {
+                        real.handle("a", () -> true),
+                        LogBound.NONE)) {
             beforeAppend = Files.readAllBytes(segment);
             real.policy().onGroup(2);
             log.appendShared(entries).orElseThrow().durable().join();
@@ -291,7 +325,13 @@ class RedoLogTest {
         assertThat(root.resolve("redo")).isEmptyDirectory();
         Files.write(segment, beforeAppend);
 
-        RedoLog.start(root.resolve("crashed"), root, 0, nanos -> {}, new DiskOperations())
+        RedoLog.start(
+                        root.resolve("crashed"),
+                        RedoReplay.Logs.in(root, Set.of()),
+                        redo.table,
+                        0,
+                        nanos -> {},
+                        new DiskOperations())
                 .close();
 
         try (SegmentedLog log = SegmentedLog.open(

@@ -12,10 +12,16 @@ import io.millrace.raft.log.SimulatedStorage;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.table.LogBound;
+import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.log.table.LowerBound;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.model.Entry;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
@@ -30,7 +36,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Runs logs that share a redo log under disk faults, kills and power failures. No durable entry may be lost, and no
- * truncated entry may return. A failure names its seed.
+ * truncated entry may return. The replica table must never report a loss after these faults. In the end, the process
+ * is killed and files are cut, and the table must report each log that is now too short. A failure names its seed.
  */
 class RedoSimulationTest {
     private static final int SEEDS = Integer.getInteger("millrace.redo.seeds", 600);
@@ -42,12 +49,18 @@ class RedoSimulationTest {
     private static final String LOST = "a durable entry was lost";
     private static final String RETURNED = "a truncated entry has returned";
 
+    private static final String FALSE_ALARM = "the replica table has reported a loss that did not happen";
+    private static final String UNNOTICED = "the replica table has missed a loss";
+
     /** A planted bug, with the violation that the simulation must report for it. */
     enum Bug {
         NONE(""),
         NO_REPLAY(LOST),
         DURABLE_BEFORE_COMMIT(LOST),
-        TRUNCATION_WITHOUT_BARRIER(RETURNED);
+        TRUNCATION_WITHOUT_BARRIER(RETURNED),
+        ROW_RAISED_BEFORE_FSYNC(FALSE_ALARM),
+        ROW_NOT_LOWERED(FALSE_ALARM),
+        NO_TABLE(UNNOTICED);
 
         final String violation;
 
@@ -59,7 +72,8 @@ class RedoSimulationTest {
     @Test
     void durableEntriesSurviveAndTruncatedOnesStayAway() {
         for (int seed = 0; seed < SEEDS; seed++) {
-            assertThatCode(new Simulation(seed, Bug.NONE)::run)
+            int current = seed;
+            assertThatCode(() -> new Simulation(current, Bug.NONE).run())
                     .as("seed %s", seed)
                     .doesNotThrowAnyException();
         }
@@ -68,7 +82,7 @@ class RedoSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void findsPlantedBug(Bug bug) {
-        assertThat(IntStream.range(0, 150).mapToObj(seed -> catchThrowable(new Simulation(seed, bug)::run)))
+        assertThat(IntStream.range(0, 150).mapToObj(seed -> catchThrowable(() -> new Simulation(seed, bug).run())))
                 .anySatisfy(thrown ->
                         assertThat(thrown).isInstanceOf(AssertionError.class).hasMessageContaining(bug.violation));
     }
@@ -78,12 +92,15 @@ class RedoSimulationTest {
         final Bug bug;
         final List<Replica> replicas = List.of(new Replica("0"), new Replica("1"), new Replica("2"));
         final SimulatedStorage redoStorage = new SimulatedStorage();
+        final SimulatedStorage tableStorage = new SimulatedStorage();
         RedoFixture redo;
 
-        Simulation(int seed, Bug bug) {
+        Simulation(int seed, Bug bug) throws IOException {
             this.random = new Random(seed);
             this.bug = bug;
-            this.redo = new RedoFixture(redoStorage, this::storageOf, 100_000, random);
+            ReplicaTable table = ReplicaTable.read(tableStorage);
+            table.flush();
+            this.redo = new RedoFixture(redoStorage, this::storageOf, table, 100_000, random);
         }
 
         void run() throws IOException {
@@ -97,6 +114,31 @@ class RedoSimulationTest {
                 }
                 restart();
             }
+            killAndCutFiles();
+        }
+
+        void killAndCutFiles() throws IOException {
+            for (int steps = 0; steps < 100; steps++) {
+                replicas.get(random.nextInt(replicas.size())).step();
+                redo.commit();
+            }
+            disks().forEach(SimulatedStorage::kill);
+            cutNewest(redoStorage, ".redo");
+            replicas.forEach(replica -> cutNewest(replica.storage, ".log"));
+            ReplicaTable table = ReplicaTable.read(tableStorage);
+            RedoReplay.run(redoStorage, RedoFixture.logsOf(name -> Optional.of(storageOf(name)), "0", "1", "2"), table);
+            redo = new RedoFixture(redoStorage, this::storageOf, table, 100_000, random);
+            for (Replica replica : replicas) {
+                replica.assertAnyLossIsNoticed();
+            }
+        }
+
+        void cutNewest(SimulatedStorage disk, String suffix) {
+            disk.list().stream()
+                    .filter(name -> name.endsWith(suffix))
+                    .max(Comparator.naturalOrder())
+                    .filter(name -> random.nextBoolean())
+                    .ifPresent(name -> disk.truncateExternally(name, random.nextInt(disk.contentOf(name).length + 1)));
         }
 
         void step() throws IOException {
@@ -107,13 +149,17 @@ class RedoSimulationTest {
                 redo.log.checkpoint();
             } else if (choice < 30) {
                 injectFault();
+            } else if (choice < 33) {
+                var unused = catchThrowable(redo.table::flush);
             } else {
                 replicas.get(random.nextInt(replicas.size())).step();
             }
         }
 
         List<SimulatedStorage> disks() {
-            return Stream.concat(Stream.of(redoStorage), replicas.stream().map(replica -> replica.storage))
+            return Stream.concat(
+                            Stream.of(redoStorage, tableStorage),
+                            replicas.stream().map(replica -> replica.storage))
                     .toList();
         }
 
@@ -122,7 +168,7 @@ class RedoSimulationTest {
         }
 
         void injectFault() {
-            SimulatedStorage disk = disks().get(random.nextInt(replicas.size() + 1));
+            SimulatedStorage disk = disks().get(random.nextInt(disks().size()));
             switch (random.nextInt(3)) {
                 case 0 -> disk.failFlushAfter(random.nextInt(2));
                 case 1 -> disk.failWriteAfter(random.nextInt(3));
@@ -131,6 +177,7 @@ class RedoSimulationTest {
         }
 
         void restart() throws IOException {
+            ReplicaTable table;
             while (true) {
                 boolean losesPower = random.nextInt(3) > 0;
                 disks().forEach(losesPower ? disk -> disk.crash(random) : SimulatedStorage::kill);
@@ -139,8 +186,17 @@ class RedoSimulationTest {
                     injectFault();
                 }
                 try {
-                    RedoReplay.run(redoStorage, RedoFixture.logsOf(name -> Optional.of(storageOf(name))
-                            .filter(any -> bug != Bug.NO_REPLAY)));
+                    table = ReplicaTable.read(tableStorage);
+                    assertThat(table.damage()).as(FALSE_ALARM).isEmpty();
+                    table.flush();
+                    RedoReplay.run(
+                            redoStorage,
+                            RedoFixture.logsOf(
+                                    name -> Optional.of(storageOf(name)).filter(any -> bug != Bug.NO_REPLAY),
+                                    "0",
+                                    "1",
+                                    "2"),
+                            table);
                     break;
                 } catch (IOException e) {
                     if (!hasFault) {
@@ -149,7 +205,8 @@ class RedoSimulationTest {
                 }
             }
             disks().forEach(SimulatedStorage::clearFaults);
-            redo = new RedoFixture(redoStorage, this::storageOf, 100_000, random);
+            redo = new RedoFixture(redoStorage, this::storageOf, table, 100_000, random);
+            replicas.forEach(replica -> replica.log = null);
         }
 
         /** A log and its model: it must hold a prefix of the entries, with at least the durable ones. */
@@ -172,15 +229,35 @@ class RedoSimulationTest {
                 open(name);
             }
 
+            LogBound bound() {
+                return bug == Bug.NO_TABLE ? LogBound.NONE : LogBound.in(redo.table, name);
+            }
+
+            SegmentedLog openFiles(String redoName) throws IOException {
+                return storage.openLog(
+                        SETTINGS, OffsetReader.recordBatches(), random::nextLong, redo.handle(redoName), bound());
+            }
+
+            void assertAnyLossIsNoticed() throws IOException {
+                try {
+                    if (openFiles(name).lastPosition().index() < durableIndex) {
+                        assertThat(LossMark.read(storage)).as(UNNOTICED).isEqualTo(LossMark.SUSPECTED);
+                    }
+                } catch (LogCorruptedException noticed) {
+                    // The log's own files have shown the damage.
+                }
+            }
+
             SegmentedLog open(String redoName) throws IOException {
-                SegmentedLog opened = storage.openLog(
-                        SETTINGS, OffsetReader.recordBatches(), random::nextLong, redo.handle(redoName));
+
+                SegmentedLog opened = openFiles(redoName);
                 int last = (int) opened.lastPosition().index();
                 assertThat(last).as(LOST).isGreaterThanOrEqualTo((int) durableIndex);
                 assertThat(last).as(RETURNED).isLessThanOrEqualTo(entries.size());
                 assertThat(opened.read(opened.firstIndex(), last, Integer.MAX_VALUE))
                         .as(RETURNED)
                         .isEqualTo(entries.subList((int) opened.start().index(), last));
+                assertThat(LossMark.read(storage)).as(FALSE_ALARM).isEqualTo(LossMark.NONE);
                 keep(last);
                 log = opened;
                 pending.clear();
@@ -228,6 +305,9 @@ class RedoSimulationTest {
                     open.writeFlushMarker();
                 } else if (choice < 25) {
                     open.append(newEntries());
+                    if (bug == Bug.ROW_RAISED_BEFORE_FSYNC) {
+                        bound().onFlushed(open.lastPosition());
+                    }
                 } else if (choice < 29) {
                     open.writeShared();
                 } else if (choice < 35) {
@@ -270,7 +350,11 @@ class RedoSimulationTest {
                 if (kept < entries.size()) {
                     SegmentedLog target = bug == Bug.TRUNCATION_WITHOUT_BARRIER ? open("0" + name) : open;
                     durableIndex = Math.min(durableIndex, kept);
+                    LowerBound before = redo.table.row(RowKind.LOG, name).get();
                     target.truncateFrom(kept + 1L);
+                    if (bug == Bug.ROW_NOT_LOWERED) {
+                        redo.table.row(RowKind.LOG, name).set(before);
+                    }
                     keep(kept);
                 }
             }

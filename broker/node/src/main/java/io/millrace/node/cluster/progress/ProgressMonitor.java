@@ -95,6 +95,11 @@ public final class ProgressMonitor implements AutoCloseable {
         return all;
     }
 
+    /** Returns whether the last small fsync failed, for another reason than a full disk. */
+    public boolean isDiskFailing() {
+        return diskError != null;
+    }
+
     private void probeDisk() {
         try {
             sources.operations.run(sources.directory::probe);

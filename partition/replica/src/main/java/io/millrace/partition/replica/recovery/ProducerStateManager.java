@@ -58,7 +58,7 @@ public final class ProducerStateManager {
         /** Called when replay hits a corrupted part of the log. */
         void onCorruption(String problem);
 
-        /** Called when the replica cannot continue. */
+        /** Called when the replica cannot continue, because a read has failed. */
         void onFailure(String problem);
     }
 

@@ -2,6 +2,9 @@ package io.millrace.raft.journal;
 
 import akka.actor.setup.Setup;
 import io.millrace.raft.log.storage.DiskOperations;
+import io.millrace.raft.log.table.LowerBound;
+import io.millrace.raft.log.table.ReplicaTable;
+import io.millrace.raft.log.table.RowKind;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.function.LongConsumer;
@@ -10,18 +13,28 @@ import java.util.function.LongConsumer;
  * An observer of the writes of the {@link GroupCommitJournal}. It is passed in the actor system's setup, because Akka
  * instantiates the journal.
  */
-public final class JournalFsyncListener extends Setup {
+public final class JournalListener extends Setup {
     private final LongConsumer nanos;
     private final DiskOperations operations;
+    private final ReplicaTable table;
 
     /**
      * Creates the listener.
      *
      * @param nanos receives each duration on the writing thread; must be fast and must not throw
      */
-    public JournalFsyncListener(LongConsumer nanos, DiskOperations operations) {
+    public JournalListener(LongConsumer nanos, DiskOperations operations, ReplicaTable table) {
+        this.table = table;
         this.nanos = nanos;
         this.operations = operations;
+    }
+
+    /**
+     * Records a durable event in the replica table, before its actor learns of it. The row falls if the journal had lost
+     * events. That is correct, because the member's first new event records the loss.
+     */
+    void onDurable(String persistenceId, long sequenceNr) {
+        table.row(RowKind.JOURNAL, persistenceId).set(new LowerBound(0, sequenceNr));
     }
 
     void observe(Runnable write) {

@@ -1,0 +1,293 @@
+package io.millrace.raft.log.table;
+
+import io.millrace.raft.log.storage.Storage;
+import io.millrace.raft.log.storage.StorageFile;
+import io.millrace.raft.log.table.TableFile.Key;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A broker's table of lower bounds on what its replicas have made durable. A replica that starts with less than its
+ * row says has lost data.
+ *
+ * <p><b>Invariant: a row on disk never exceeds what is durable.</b> The owner of a row raises it after its own fsync
+ * and before it acknowledges anything. That costs one write, but no fsync. The rows are therefore exact after a crash
+ * of the process, and about one second old after a power failure. The owner lowers its row durably before it removes
+ * anything, so that a correct truncation never looks like damage.
+ *
+ * <p>A failed write does not fail the replicas, because an old row is still a lower bound. The next {@link #flush}
+ * writes all rows to a new file.
+ *
+ * <p>Thread-safe. Reading a row never blocks, and changing one can block on the disk.
+ */
+public final class ReplicaTable implements AutoCloseable {
+    public static final String FILE = "replica-table";
+
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaTable.class);
+    private static final String TEMPORARY_FILE = FILE + ".tmp";
+    private static final long FLUSH_INTERVAL_MILLIS = 1_000;
+
+    /** The file is replaced when it exceeds twice its initial size by this much. */
+    static final long GROWTH_BYTES_MAX = 1 << 20;
+
+    private final Storage directory;
+    private final Optional<String> damage;
+
+    /** Changed only under the lock of this object, which also guards the next three fields. */
+    private final Map<Key, LowerBound> rows = new ConcurrentHashMap<>();
+
+    private final ByteArrayOutputStream stagedChanges = new ByteArrayOutputStream();
+
+    /** The files that have all written changes. There are two while one replaces the other, and none after an error. */
+    private final List<TableFile> files = new ArrayList<>();
+
+    private long changeCount;
+
+    /** Guards the fields below. Changes do not take it, so they never wait for an fsync of the table. */
+    private final Object flushLock = new Object();
+
+    private long flushedChangeCount = -1;
+    private long replaceAtBytes;
+    private boolean failing;
+    private boolean closed;
+    private @Nullable ScheduledExecutorService flusher;
+
+    private ReplicaTable(Storage directory) throws IOException {
+        this.directory = directory;
+        this.damage = load();
+    }
+
+    /** Reads the table in a directory, as far as it is readable. It changes no file before the first {@link #flush}. */
+    public static ReplicaTable read(Storage directory) throws IOException {
+        return new ReplicaTable(directory);
+    }
+
+    private Optional<String> load() throws IOException {
+        try (StorageFile file = directory.open(FILE)) {
+            return TableFile.read(file, this::apply);
+        } catch (NoSuchFileException e) {
+            return Optional.of("is missing");
+        }
+    }
+
+    /** Returns what was wrong with the file when it was read, such as "is missing". Rows may then be absent or old. */
+    public Optional<String> damage() {
+        return damage;
+    }
+
+    /** Flushes the table now, and then once per second until it is closed. */
+    public void start() throws IOException {
+        synchronized (flushLock) {
+            flush();
+            flusher = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory(FILE, true));
+            var unused = flusher.scheduleWithFixedDelay(
+                    this::flushOrWarn, FLUSH_INTERVAL_MILLIS, FLUSH_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    public Row row(RowKind kind, String name) {
+        return new Row(new Key(kind.code, name));
+    }
+
+    /** Returns the names of the existing rows of one kind, sorted. */
+    public List<String> names(RowKind kind) {
+        return rows.keySet().stream()
+                .filter(key -> key.kind() == kind.code)
+                .map(Key::name)
+                .sorted()
+                .toList();
+    }
+
+    /** The access to one row, which need not exist. */
+    public final class Row {
+        private final Key key;
+
+        private Row(Key key) {
+            this.key = key;
+        }
+
+        public LowerBound get() {
+            return rows.getOrDefault(key, LowerBound.ZERO);
+        }
+
+        /** Raises the row unless it is higher already. A crash of the process cannot undo this after it has returned. */
+        public void raise(LowerBound durable) {
+            stageRaise(durable);
+            writeStaged();
+        }
+
+        /** Like {@link #raise}, but the caller must call {@link #writeStaged}, which can cover many rows. */
+        public void stageRaise(LowerBound durable) {
+            synchronized (ReplicaTable.this) {
+                if (durable.exceeds(get())) {
+                    stage(key, durable);
+                }
+            }
+        }
+
+        /** Lowers the row unless it is lower already, and flushes the table. After a failure, the row is unchanged. */
+        public void lower(LowerBound remaining) throws IOException {
+            LowerBound before = get();
+            set(before.exceeds(remaining) ? remaining : before);
+            try {
+                flush();
+            } catch (IOException e) {
+                set(before); // The disk may still have this value, so the owner's next attempt must see it.
+                throw e;
+            }
+        }
+
+        /** Replaces the row without an fsync. Use it only where the old value does no harm after a power failure. */
+        public void set(LowerBound bound) {
+            synchronized (ReplicaTable.this) {
+                if (!bound.equals(get())) {
+                    stage(key, bound);
+                    writeStaged();
+                }
+            }
+        }
+
+        /** Removes the row without an fsync, like {@link #set}. */
+        public void remove() {
+            set(LowerBound.ZERO);
+        }
+    }
+
+    private void stage(Key key, LowerBound bound) {
+        apply(key, bound);
+        stagedChanges.writeBytes(TableFile.encode(key, bound));
+        changeCount++;
+    }
+
+    private void apply(Key key, LowerBound bound) {
+        if (bound.equals(LowerBound.ZERO)) {
+            rows.remove(key);
+        } else {
+            rows.put(key, bound);
+        }
+    }
+
+    /** Writes the staged changes without an fsync. */
+    public synchronized void writeStaged() {
+        if (stagedChanges.size() == 0) {
+            return;
+        }
+        byte[] changes = stagedChanges.toByteArray();
+        stagedChanges.reset();
+        for (TableFile file : List.copyOf(files)) {
+            try {
+                file.append(changes);
+            } catch (IOException e) {
+                LOG.debug("Cannot write to the replica table in {}", directory, e); // The next flush reports it.
+                abandon(file);
+            }
+        }
+    }
+
+    /** Makes all changes so far durable. */
+    public void flush() throws IOException {
+        synchronized (flushLock) {
+            if (closed) {
+                throw new ClosedChannelException();
+            }
+            long covered;
+            TableFile current;
+            synchronized (this) {
+                writeStaged();
+                covered = changeCount;
+                current = files.isEmpty() ? null : files.get(0);
+            }
+            if (covered == flushedChangeCount) {
+                return;
+            }
+            try {
+                if (current == null || current.sizeBytes() > replaceAtBytes) {
+                    replace(current);
+                } else {
+                    current.flush();
+                }
+            } catch (IOException e) {
+                abandonAll(); // After a failed fsync, a second one could succeed without writing anything.
+                throw e;
+            }
+            flushedChangeCount = covered;
+        }
+    }
+
+    /** Changes go to both files meanwhile, because the process may crash before or after the rename. */
+    private void replace(@Nullable TableFile old) throws IOException {
+        directory.delete(TEMPORARY_FILE);
+        TableFile next = new TableFile(directory.create(TEMPORARY_FILE));
+        synchronized (this) {
+            writeStaged();
+            files.add(next);
+            ByteArrayOutputStream all = new ByteArrayOutputStream();
+            rows.forEach((key, bound) -> all.writeBytes(TableFile.encode(key, bound)));
+            next.start(all.toByteArray());
+            replaceAtBytes = 2 * next.sizeBytes() + GROWTH_BYTES_MAX;
+        }
+        next.flush();
+        directory.rename(TEMPORARY_FILE, FILE);
+        directory.syncDirectory();
+        if (old != null) {
+            abandon(old);
+        }
+    }
+
+    private synchronized void abandonAll() {
+        List.copyOf(files).forEach(this::abandon);
+    }
+
+    private void abandon(TableFile file) {
+        synchronized (this) {
+            files.remove(file);
+        }
+        try {
+            file.close();
+        } catch (IOException e) {
+            LOG.debug("Cannot close the replica table in {}", directory, e);
+        }
+    }
+
+    private void flushOrWarn() {
+        synchronized (flushLock) {
+            try {
+                flush();
+                failing = false;
+            } catch (IOException | RuntimeException e) {
+                if (!failing && !closed) {
+                    LOG.warn(
+                            "Cannot write the replica table in {}; retrying every second: {}", directory, e.toString());
+                }
+                failing = true;
+            }
+        }
+    }
+
+    /** Flushes a table that was started, and closes its file. */
+    @Override
+    public void close() {
+        synchronized (flushLock) {
+            if (flusher != null) {
+                flusher.shutdown();
+                flushOrWarn();
+            }
+            closed = true;
+            abandonAll();
+        }
+    }
+}

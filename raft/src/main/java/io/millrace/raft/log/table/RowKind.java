@@ -1,0 +1,23 @@
+package io.millrace.raft.log.table;
+
+/** What a row of the {@link ReplicaTable} describes. */
+public enum RowKind {
+    /** A log, named after its directory. The bound is the term and the index of its last durable entry. */
+    LOG(1),
+    /** A member's term and vote, named after its persistence id. The position is its last event's sequence number. */
+    JOURNAL(2),
+    /**
+     * A file of the redo log that may hold cancelled records. The bound is the file number and the byte position at
+     * which the latest barrier ends.
+     */
+    REDO_BARRIER(3),
+    /** A compacted log, named after its directory. The row exists while the file does, and its position is 1. */
+    COMPACTED_LOG(4);
+
+    /** Stored in the file, so it must never change. */
+    final byte code;
+
+    RowKind(int code) {
+        this.code = (byte) code;
+    }
+}

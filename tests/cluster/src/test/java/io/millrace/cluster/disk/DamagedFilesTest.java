@@ -1,0 +1,477 @@
+package io.millrace.cluster.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.broker.Broker;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.NewTopic;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.node.config.SettingsLoader;
+import io.millrace.node.storage.StartupException;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
+import io.millrace.testing.Rotation;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Every kind of damage to every kind of file on one broker, in the order of restarts that is worst for Raft:
+ *
+ * <ol>
+ *   <li>Broker 3 stops. Brokers 1 and 2 acknowledge the rest of a real file and a new topic, and are killed.
+ *   <li>Files on broker 2 are damaged.
+ *   <li>Brokers 2 and 3 start. They are a majority, and must not elect a leader that lacks acknowledged records.
+ *   <li>The intact broker 1 starts. All records must be there, and the cluster must become healthy by itself.
+ * </ol>
+ *
+ * <p>The first step runs once, with real processes, and each test starts from a copy of its directories. The cases
+ * that affect the whole broker take turns: {@code -Ddamage.rotation=1/1} runs all, and {@code -Ddamage=REGEX} filters them.
+ */
+@Order(3) // long tests start early; see junit-platform.properties
+@Tag("slow")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@SuppressWarnings("NullAway.Init")
+class DamagedFilesTest {
+    private static final List<Integer> BROKERS = List.of(1, 2, 3);
+    private static final int RECORD_BYTES = 14_000;
+    private static final int RECORDS_PER_SEGMENT = 4;
+    private static final String SETTINGS = "millrace { segment-size = 64 KiB, cleanup-interval = 1 s, disk-reserve = 0,"
+            + " cluster.metadata-log-size = 16 KiB }\n";
+    private static final Bytes LAST_RECORD = Bytes.utf8("the end");
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    record Case(FileKind kind, FileDamage damage) {
+        @Override
+        public String toString() {
+            return kind + " " + damage;
+        }
+    }
+
+    /** The cases that once lost records or hung. They run in every rotation. */
+    private static final List<Case> REGRESSIONS = List.of(
+            new Case(FileKind.REDO_LOG, FileDamage.DELETED),
+            new Case(FileKind.NEWEST_METADATA_SEGMENT, FileDamage.OLDER_COPY),
+            new Case(FileKind.JOURNAL_LOG, FileDamage.DELETED));
+
+    /** Each case that affects only one replica has its own partition, so that one run covers all of them. */
+    private final Map<TopicPartition, Case> partitionCases = new TreeMap<>();
+
+    private final Map<TopicPartition, List<Bytes>> acknowledgedBeforeCrash = new TreeMap<>();
+    private final Map<TopicPartition, List<Bytes>> acknowledged = new TreeMap<>();
+    private final List<Broker> embedded = new ArrayList<>();
+    private ProcessCluster cluster;
+    private Path crashed;
+    private Path older;
+    private byte[] file;
+    private int lastKey;
+
+    private static Stream<Case> cases(Predicate<FileKind> selected) {
+        return Arrays.stream(FileKind.values()).filter(selected).flatMap(kind -> Arrays.stream(FileDamage.values())
+                .map(damage -> new Case(kind, damage)));
+    }
+
+    static Stream<Case> brokerCases() {
+        List<Case> all =
+                new ArrayList<>(cases(kind -> !kind.belongsToPartition()).toList());
+        Collections.shuffle(all, new Random(1)); // so that each rotation has several kinds
+        return Stream.concat(
+                        REGRESSIONS.stream(),
+                        Rotation.parse(System.getProperty("damage.rotation", "1/16")).select(all).stream())
+                .distinct()
+                .filter(each -> each.toString().matches(System.getProperty("damage", ".*")));
+    }
+
+    @Test
+    void everyKindOfFileIsCovered() throws IOException {
+        Path data = cluster.dataOf(2);
+        try (Stream<Path> files = Files.walk(data)) {
+            assertThat(files.filter(Files::isRegularFile).map(data::relativize))
+                    .allMatch(path -> Arrays.stream(FileKind.values())
+                            .filter(kind -> kind != FileKind.WHOLE_REPLICA)
+                            .anyMatch(kind -> kind.matches(path.startsWith("replicas") ? path.getFileName() : path)));
+        }
+    }
+
+    @Test
+    void undamagedBrokerKeepsItsVote() throws Exception {
+        assertThat(restartInTheWorstOrder(this::startEmbedded))
+                .as("the partitions that waited for broker 1")
+                .isEmpty();
+    }
+
+    @Test
+    void damagedPartitionsLoseNoRecord() throws Exception {
+        for (Map.Entry<TopicPartition, Case> each : partitionCases.entrySet()) {
+            Case damage = each.getValue();
+            damage.damage()
+                    .apply(damage.kind(), replicaIn(cluster.dataOf(2), each.getKey()), replicaIn(older, each.getKey()));
+        }
+        TopicPartition pair = new TopicPartition("pair", 0);
+        FileDamage.TRUNCATED.apply(FileKind.NEWEST_SEGMENT, replicaIn(cluster.dataOf(2), pair), older);
+
+        Set<TopicPartition> waited = restartInTheWorstOrder(cluster::start);
+
+        assertThat(waited.stream().map(partitionCases::get))
+                .contains(new Case(FileKind.NEWEST_SEGMENT, FileDamage.DELETED))
+                .doesNotContain(new Case(FileKind.SEGMENT_INDEXES, FileDamage.DELETED));
+    }
+
+    @ParameterizedTest
+    @MethodSource("brokerCases")
+    void damagedBrokerLosesNoRecord(Case each) throws Exception {
+        each.damage().apply(each.kind(), cluster.dataOf(2), older);
+        if (each.kind().name().startsWith("JOURNAL")) {
+            // Two replicas cannot repair a lost vote by themselves. They need 'millrace recover'.
+            acknowledged.remove(new TopicPartition("pair", 0));
+        }
+
+        restartInTheWorstOrder(this::startEmbedded);
+    }
+
+    @Test
+    void lostTableDoesNotHideAShortenedLog() throws Exception {
+        FileDamage.DELETED.apply(FileKind.REPLICA_TABLE, cluster.dataOf(2), older);
+        FileDamage.DELETED.apply(
+                FileKind.NEWEST_SEGMENT, replicaIn(cluster.dataOf(2), new TopicPartition("plain", 0)), older);
+
+        restartInTheWorstOrder(this::startEmbedded);
+    }
+
+    /** Broker 2 cannot know that its whole directory is old, so the cluster forgets the new topic. */
+    @Test
+    void replicaThatTheMetadataHasForgottenIsSetAside() throws Exception {
+        copy(older, cluster.dataOf(2));
+        startEmbedded(2);
+        startEmbedded(3);
+        cluster.awaitReady(2);
+        startEmbedded(1);
+
+        String orphan = Await.until(
+                        "broker 1 reports an orphan", () -> affected(1, "ORPHANED_REPLICA"), found -> !found.isEmpty())
+                .get(0);
+
+        assertThat(cluster.run("log", "dump", orphan).out()).contains("a record of the new topic");
+    }
+
+    // Step 1
+
+    @BeforeAll
+    void writeAndCrash(@TempDir Path directory) throws Exception {
+        file = Files.readAllBytes(Path.of(
+                Test.class.getProtectionDomain().getCodeSource().getLocation().toURI()));
+        crashed = Files.createDirectory(directory.resolve("crashed"));
+        older = directory.resolve("older");
+        cluster = new ProcessCluster(directory, 3, id -> SETTINGS);
+        cluster.startAll();
+        try (MillraceClient client = cluster.client();
+                Producer producer = client.newProducer()) {
+            createTopics(client);
+            createSnapshots(client, producer);
+            cluster.stop(2); // LevelDB writes its first table when it is reopened.
+            cluster.startAll(List.of(2));
+            awaitHealthy();
+            cluster.stop(3);
+
+            int records = (file.length + RECORD_BYTES - 1) / RECORD_BYTES;
+            produceFile(producer, 0, records - 2);
+            cluster.pause(2);
+            copy(cluster.dataOf(2), older);
+            cluster.resume(2);
+            produceFile(producer, records - 2, records);
+            for (TopicPartition partition : partitionCases.keySet()) {
+                Await.untilAsserted(() -> assertThat(Objects.requireNonNull(partitionCases.get(partition))
+                                .kind()
+                                .filesIn(replicaIn(cluster.dataOf(2), partition)))
+                        .as("%s", partition)
+                        .isNotEmpty());
+            }
+            client.admin().createTopic(new NewTopic("new", List.of(List.of(1))));
+            produce(producer, partitions("new", 1), Bytes.utf8("a record of the new topic"));
+            produce(producer, partitions("pair", 1), Bytes.wrap(file, 0, 70_000)); // too large for the redo log
+            Await.until("records are only in the redo log", () -> {
+                cluster.resume(2);
+                for (int i = 0; i < 10; i++) {
+                    produce(producer, partitions("busy", 12), Bytes.utf8("small record " + i));
+                }
+                cluster.pause(2);
+                return FileKind.REDO_LOG.filesIn(cluster.dataOf(2)).stream()
+                        .anyMatch(redo -> redo.toString().endsWith(".redo"));
+            });
+            cluster.killAll();
+        }
+        for (int id : BROKERS) {
+            copy(cluster.dataOf(id), crashed.resolve("" + id));
+        }
+        acknowledgedBeforeCrash.putAll(acknowledged);
+    }
+
+    private void createTopics(MillraceClient client) {
+        for (String topic : List.of("plain", "compacted")) {
+            boolean isCompacted = topic.equals("compacted");
+            List<Case> cases = cases(
+                            kind -> kind.belongsToPartition() && kind.name().startsWith("COMPACTED") == isCompacted)
+                    .toList();
+            client.admin()
+                    .createTopic(
+                            topic,
+                            cases.size(),
+                            3,
+                            isCompacted
+                                    ? Map.of("cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0")
+                                    : Map.of());
+            partitions(topic, cases.size()).forEach(each -> partitionCases.put(each, cases.get(each.partition())));
+        }
+        client.admin().createTopic("busy", 12, 3);
+        client.admin().createTopic(new NewTopic("pair", List.of(List.of(1, 2))));
+    }
+
+    /** A log gets its snapshot when its first segment is deleted. */
+    private void createSnapshots(MillraceClient client, Producer producer) {
+        partitionCases.forEach((partition, each) -> {
+            if (each.kind() == FileKind.SNAPSHOT) {
+                for (int i = 0; i <= RECORDS_PER_SEGMENT; i++) {
+                    produce(producer, List.of(partition), Bytes.wrap(file, 0, RECORD_BYTES));
+                }
+                client.admin().deleteRecords(partition.topic(), partition.partition(), RECORDS_PER_SEGMENT + 1);
+                acknowledged.remove(partition);
+            }
+        });
+        for (int i = 0; i < 100; i++) {
+            client.admin().alterTopic("pair", Map.of("retention.ms", "" + (86_400_000 + i)), List.of());
+        }
+    }
+
+    /** Writes to one partition at a time, so that the redo log has no copy from which it would repair the damage. */
+    private void produceFile(Producer producer, int fromRecord, int untilRecord) {
+        for (int i = fromRecord; i < untilRecord; i++) {
+            Bytes part = Bytes.wrap(file).slice(i * RECORD_BYTES, Math.min(file.length, (i + 1) * RECORD_BYTES));
+            partitionCases.keySet().forEach(partition -> produce(producer, List.of(partition), part));
+        }
+    }
+
+    // Steps 3 and 4
+
+    private interface Starter {
+        void start(int broker) throws IOException;
+    }
+
+    /** Returns the partitions with three replicas that had to wait for broker 1. */
+    private Set<TopicPartition> restartInTheWorstOrder(Starter starter) throws IOException {
+        starter.start(2);
+        starter.start(3);
+        Set<TopicPartition> waiting = new HashSet<>();
+        List<TopicPartition> available = new ArrayList<>();
+        for (TopicPartition partition : acknowledged.keySet()) {
+            if (!Set.of("new", "pair").contains(partition.topic())) {
+                (awaitLeaderOrReport(partition) ? available : waiting).add(partition);
+            }
+        }
+        try (MillraceClient client = cluster.client();
+                Producer producer = client.newProducer()) {
+            produce(producer, available, Bytes.utf8("without broker 1"));
+            starter.start(1);
+            BROKERS.forEach(cluster::awaitReady);
+            if (!acknowledged.containsKey(new TopicPartition("pair", 0))) {
+                client.admin().deleteTopic("pair");
+            }
+            awaitHealthy();
+            produce(producer, List.copyOf(acknowledged.keySet()), LAST_RECORD);
+            assertNothingIsLost(client);
+        }
+        return waiting;
+    }
+
+    /** Returns true when the partition has a leader, and false when the health of broker 2 says why it has none. */
+    private boolean awaitLeaderOrReport(TopicPartition partition) {
+        return Await.until(
+                        partition + " (" + partitionCases.get(partition) + ") has a leader or a reported problem",
+                        () -> {
+                            List<String> reported = affected(2, "REPLICA_LOST_DATA", "DAMAGED_REPLICA");
+                            if (reported.contains("__metadata-0 on broker 2")
+                                    || reported.contains(partition + " on broker 2")) {
+                                return Optional.of(false);
+                            }
+                            boolean isReady = cluster.page(2, "/ready").isPresent();
+                            boolean hasLeader =
+                                    isReady && !affected(2, "NO_LEADER").contains(partition.toString());
+                            return hasLeader ? Optional.of(true) : Optional.<Boolean>empty();
+                        },
+                        Optional::isPresent)
+                .orElseThrow();
+    }
+
+    private void assertNothingIsLost(MillraceClient client) {
+        Map<TopicPartition, List<Bytes>> consumed = new TreeMap<>();
+        Set<TopicPartition> unfinished = new HashSet<>(acknowledged.keySet());
+        try (Consumer consumer = client.newConsumer()) {
+            consumer.assign(acknowledged.keySet());
+            consumer.seekToBeginning(unfinished.toArray(TopicPartition[]::new));
+            Await.until(
+                    "all partitions are read to their end",
+                    () -> {
+                        for (ConsumerRecord record : consumer.poll(Duration.ofSeconds(1))) {
+                            TopicPartition partition = new TopicPartition(record.topic(), record.partition());
+                            consumed.computeIfAbsent(partition, first -> new ArrayList<>())
+                                    .add(record.value());
+                            if (LAST_RECORD.equals(record.value())) {
+                                unfinished.remove(partition);
+                            }
+                        }
+                        return unfinished;
+                    },
+                    Set::isEmpty);
+        }
+        assertThat(acknowledged.entrySet().stream()
+                        .filter(each -> !each.getValue().equals(consumed.get(each.getKey())))
+                        .map(each -> each.getKey() + " (" + partitionCases.get(each.getKey()) + ")"))
+                .as("the partitions whose records differ from the acknowledged ones")
+                .isEmpty();
+        for (TopicPartition partition : partitionCases.keySet()) {
+            ByteArrayOutputStream all = new ByteArrayOutputStream();
+            consumed.getOrDefault(partition, List.of()).forEach(value -> all.writeBytes(value.toByteArray()));
+            assertThat(Arrays.mismatch(all.toByteArray(), file))
+                    .as("the first difference")
+                    .isEqualTo(file.length);
+        }
+    }
+
+    /** A broker in this JVM starts several times faster than a process. If it refuses, this runs the command it names. */
+    private void startEmbedded(int id) throws IOException {
+        var settings = SettingsLoader.load(
+                Optional.of(cluster.configOf(id)), Map.of(), Map.of("millrace.cache-heap-percent", "5"));
+        try {
+            embedded.add(Broker.start(settings));
+        } catch (StartupException refusal) {
+            Path identity = cluster.dataOf(id).resolve("broker.json");
+            assertThat(refusal).hasMessageContaining("run 'rm " + identity + "'");
+            Files.delete(identity);
+            embedded.add(Broker.start(settings));
+        }
+    }
+
+    @BeforeEach
+    void returnToTheCrash() throws IOException {
+        for (int id : BROKERS) {
+            copy(crashed.resolve("" + id), cluster.dataOf(id));
+        }
+        acknowledgedBeforeCrash.forEach((partition, values) -> acknowledged.put(partition, new ArrayList<>(values)));
+    }
+
+    @AfterEach
+    void stopBrokers() throws InterruptedException {
+        cluster.killAll();
+        embedded.stream()
+                .map(broker -> CompletableFuture.runAsync(broker::close, task -> new Thread(task).start()))
+                .toList()
+                .forEach(CompletableFuture::join);
+        embedded.clear();
+    }
+
+    @AfterAll
+    void releasePorts() {
+        cluster.close();
+    }
+
+    // Helpers
+
+    private void produce(Producer producer, Collection<TopicPartition> partitions, Bytes value) {
+        partitions.stream()
+                .map(to -> producer.send(ProducerRecord.of(to.topic(), Bytes.utf8("" + ++lastKey), value)
+                        .withPartition(to.partition())))
+                .toList()
+                .forEach(CompletableFuture::join);
+        partitions.forEach(to ->
+                acknowledged.computeIfAbsent(to, first -> new ArrayList<>()).add(value));
+    }
+
+    private static List<TopicPartition> partitions(String topic, int count) {
+        return IntStream.range(0, count)
+                .mapToObj(number -> new TopicPartition(topic, number))
+                .toList();
+    }
+
+    private void awaitHealthy() {
+        for (int id : BROKERS) {
+            Await.until("broker " + id + " is healthy", () -> health(id), report -> report.path("status")
+                    .asText()
+                    .equals("OK"));
+        }
+    }
+
+    private JsonNode health(int broker) throws IOException {
+        return JSON.readTree(
+                cluster.get(broker, "/api/v1/health").map(HttpResponse::body).orElse("{}"));
+    }
+
+    /** Returns the subjects for which a broker reports any of these problems. */
+    private List<String> affected(int broker, String... problems) throws IOException {
+        List<String> subjects = new ArrayList<>();
+        for (JsonNode group : health(broker).path("problems")) {
+            if (List.of(problems).contains(group.path("problem").asText())) {
+                subjects.addAll(group.findValuesAsText("subject"));
+            }
+        }
+        return subjects;
+    }
+
+    private static Path replicaIn(Path data, TopicPartition partition) throws IOException {
+        try (Stream<Path> all = Files.list(data.resolve("replicas"))) {
+            return all.filter(path -> path.getFileName().toString().startsWith(partition + "~"))
+                    .findFirst()
+                    .orElseThrow();
+        }
+    }
+
+    /** Replaces a directory by a copy of another. */
+    private static void copy(Path from, Path to) throws IOException {
+        try (Stream<Path> paths = Files.walk(Files.createDirectories(to))) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(path);
+            }
+        }
+        try (Stream<Path> paths = Files.walk(from)) {
+            for (Path path : paths.toList()) {
+                Files.copy(path, to.resolve(from.relativize(path)));
+            }
+        }
+    }
+}

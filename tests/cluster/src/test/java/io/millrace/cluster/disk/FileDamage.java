@@ -1,0 +1,62 @@
+package io.millrace.cluster.disk;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Arrays;
+import java.util.List;
+
+/** A way to damage the files of a stopped broker. Positions refer to a file's contents without preallocated zeros. */
+public enum FileDamage {
+    DELETED,
+    EMPTIED,
+    /** Cut to three quarters. */
+    TRUNCATED,
+    /** The last quarter is overwritten with zeros. */
+    PARTLY_ZEROED,
+    /** One bit in the middle is changed. */
+    BIT_FLIPPED,
+    /** One bit near the end is changed, where damage looks like an unfinished write. */
+    LAST_WRITE_FLIPPED,
+    OLDER_COPY;
+
+    /**
+     * Damages the files of one kind in a directory.
+     *
+     * @param older an earlier copy of that directory
+     */
+    public void apply(FileKind kind, Path directory, Path older) throws IOException {
+        List<Path> files = kind.filesIn(directory);
+        if (files.isEmpty()) {
+            throw new AssertionError(directory + " has no " + kind);
+        }
+        for (Path file : files) {
+            if (this == DELETED || this == OLDER_COPY) {
+                Files.delete(file);
+            } else {
+                Files.write(file, damage(Files.readAllBytes(file)));
+            }
+        }
+        if (this == OLDER_COPY) {
+            for (Path file : kind.filesIn(older)) {
+                Files.copy(file, directory.resolve(older.relativize(file)), StandardCopyOption.REPLACE_EXISTING);
+            }
+        }
+    }
+
+    private byte[] damage(byte[] bytes) {
+        int used = bytes.length;
+        while (used > 0 && bytes[used - 1] == 0) {
+            used--;
+        }
+        if (this == EMPTIED || this == TRUNCATED) {
+            return Arrays.copyOf(bytes, this == EMPTIED ? 0 : used / 4 * 3);
+        } else if (this == PARTLY_ZEROED) {
+            Arrays.fill(bytes, used / 4 * 3, used, (byte) 0);
+        } else if (used > 0) {
+            bytes[this == BIT_FLIPPED ? used / 2 : Math.max(0, used - 50)] ^= 1;
+        }
+        return bytes;
+    }
+}
