@@ -214,8 +214,8 @@ public final class ResponseMemoryPool {
             Account account = oldest.reservation().account;
             if (found.contains(account.owner())) {
                 continue;
-}
-if (oldest.reservation().fitsRecords(oldest.bytes())) {
+            }
+            if (oldest.reservation().fitsRecords(oldest.bytes())) {
                 return oldest;
             } else if (!connections.containsKey(account.connection)) { // Otherwise it waits for its own client.
                 found.add(account.owner());

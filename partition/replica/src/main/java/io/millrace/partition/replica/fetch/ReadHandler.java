@@ -1,6 +1,5 @@
 package io.millrace.partition.replica.fetch;
 
-import java.util.concurrent.CompletionException;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
@@ -40,6 +39,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
@@ -432,7 +432,8 @@ public final class ReadHandler {
     }
 
     private void onRemoteFailure(PartitionCommand read, ManifestPointer manifest, Throwable thrown) {
-Throwable failure = thrown instanceof CompletionException ? Objects.requireNonNullElse(thrown.getCause(), thrown) : thrown;
+        Throwable failure =
+                thrown instanceof CompletionException ? Objects.requireNonNullElse(thrown.getCause(), thrown) : thrown;
         boolean damaged = failure instanceof DamagedObjectException;
         boolean lasts = failure instanceof DamagedObjectException damage && !damage.isRepairable();
         String problem = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
