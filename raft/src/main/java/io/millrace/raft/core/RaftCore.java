@@ -77,7 +77,7 @@ public final class RaftCore {
      *     configuration, which must be the same on all members
      * @param hardState the state that this member last persisted
      * @param terms the indexes and terms of the entries on disk; the core takes ownership of this object
-     * @param random the source of election timeouts and of request ids that differ between restarts
+     * @param random the source of election timeouts, of new incarnations and of request ids that differ between restarts
      */
     public RaftCore(
             NodeId self,
@@ -107,7 +107,7 @@ public final class RaftCore {
                 hardState.term());
         this.state = new RaftState(self, settings, hardState, log, random, nowMillis);
         this.reconfiguration = new Reconfiguration(state, rules);
-        this.rebuild = new ReplicaRebuild(state, settings, reconfiguration);
+        this.rebuild = new ReplicaRebuild(state, settings, reconfiguration, random);
         this.election = new Election(state, reconfiguration, rebuild);
         this.followerReplication = new FollowerReplication(state, rebuild);
         this.leaderReplication = new LeaderReplication(state, settings, reconfiguration);
@@ -228,6 +228,8 @@ public final class RaftCore {
             reads.onLeadershipConfirmed(response);
         } else if (message instanceof RebuildRequest request) {
             rebuild.onRebuildRequest(request);
+        } else if (message instanceof Message.Superseded notice) {
+            rebuild.onSuperseded(notice);
         } else if (message instanceof ReadIndexRequest request) {
             reads.onReadIndexRequest(request);
         } else if (message instanceof ReadIndexResponse response) {

@@ -179,11 +179,14 @@ final class RaftState {
      * Records that the leader has heard from the sender of a message, and returns the sender's progress.
      *
      * @return null if the message must be ignored: this member is not the leader of the message's term, does not track
-     *     the sender, or the message comes from a superseded incarnation
+     *     the sender, or the message comes from a superseded incarnation, which is reported to the sender
      */
     @Nullable Progress recordContact(Message message, long senderIncarnation) {
         Progress progress = progressOf(message.from(), message.term());
-        if (progress == null || !progress.acceptIncarnation(senderIncarnation)) {
+        if (progress == null) {
+            return null;
+        } else if (!progress.acceptIncarnation(senderIncarnation)) {
+            send(new Message.Superseded(self, message.from(), term(), senderIncarnation));
             return null;
         }
         progress.onResponse(nowMillis);
@@ -254,6 +257,11 @@ final class RaftState {
 
     void voteFor(NodeId candidate) {
         persist(hardState.votingFor(candidate));
+    }
+
+    void startRecovery(long incarnation) {
+        persist(HardState.recovering(term(), hardState.vote(), incarnation)
+                .withConfigurations(hardState.configurations()));
     }
 
     void finishRecovery() {

@@ -1,5 +1,7 @@
 package io.millrace.raft.core;
 
+import io.millrace.raft.message.Message.Superseded;
+import java.util.Random;
 import io.millrace.raft.leader.LeaderState;
 import io.millrace.raft.leader.Progress;
 import io.millrace.raft.membership.Configuration;
@@ -29,15 +31,17 @@ final class ReplicaRebuild {
     private final RaftLog log;
     private final RaftSettings settings;
     private final Reconfiguration reconfiguration;
+    private final Random random;
 
     private boolean logCorrupt;
     private long lastRequestMillis = NEVER_MILLIS;
 
-    ReplicaRebuild(RaftState state, RaftSettings settings, Reconfiguration reconfiguration) {
+    ReplicaRebuild(RaftState state, RaftSettings settings, Reconfiguration reconfiguration, Random random) {
         this.state = state;
         this.log = state.log();
         this.settings = settings;
         this.reconfiguration = reconfiguration;
+        this.random = random;
     }
 
     /** Returns whether part of this member's log is unreadable. */
@@ -76,6 +80,20 @@ final class ReplicaRebuild {
         if (progress != null) {
             progress.onRebuildRequested();
             reconfiguration.advance();
+        }
+    }
+
+    /**
+     * Rejoins in a new incarnation if this member is still running as the superseded one. Its disk was then replaced by
+     * an older copy, so it has forgotten votes and acknowledgements. The new incarnation is random, because the ones
+     * that follow its own have been used. Usually the leader has only received a delayed message, and nothing happens.
+     */
+    void onSuperseded(Superseded notice) {
+        if (notice.incarnation() == state.incarnation()
+                && notice.term() == state.term()
+                && state.role() != Role.LEADER) {
+            state.startRecovery(random.nextLong() | 1);
+            state.becomeFollower(state.term(), Optional.of(notice.from()));
         }
     }
 

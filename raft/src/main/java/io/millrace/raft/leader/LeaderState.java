@@ -68,7 +68,7 @@ public final class LeaderState {
         this.noOpIndex = nextIndex;
         this.planner = new ConfChangePlanner(self, settings, peers);
         for (NodeId peer : others(membership)) {
-            peers.put(peer, new Progress(membership.incarnationOf(peer), nextIndex, nowMillis));
+            peers.put(peer, Progress.of(peer, membership, nextIndex, nowMillis));
         }
     }
 
@@ -92,7 +92,7 @@ public final class LeaderState {
         membership = changed;
         reads.onMembershipChanged();
         for (NodeId peer : others(changed)) {
-            peers.computeIfAbsent(peer, p -> new Progress(changed.incarnationOf(peer), log.lastIndex() + 1, nowMillis));
+            peers.computeIfAbsent(peer, p -> Progress.of(p, changed, log.lastIndex() + 1, nowMillis));
         }
     }
 

@@ -1,5 +1,7 @@
 package io.millrace.raft.leader;
 
+import io.millrace.raft.membership.Membership;
+import io.millrace.raft.model.NodeId;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.model.RaftSettings;
 import java.util.ArrayDeque;
@@ -53,7 +55,7 @@ public final class Progress {
 
     /** The incarnation of the follower that this progress refers to. */
     private long incarnation;
-    /** Whether that incarnation has responded, as opposed to being known only from a configuration. */
+    /** Whether that incarnation has responded to any leader, as opposed to being only approved for a rebuild. */
     private boolean hasResponded;
 
     /** Whether the follower has requested a rebuild. */
@@ -69,6 +71,13 @@ public final class Progress {
         this.nextIndex = nextIndex;
         this.lastActiveMillis = nowMillis;
         catchUp.start(nextIndex - 1, nowMillis);
+    }
+
+    /** Returns the initial progress of a member. A voter has responded before, or it would not have been promoted. */
+    static Progress of(NodeId member, Membership membership, long nextIndex, long nowMillis) {
+        Progress progress = new Progress(membership.incarnationOf(member), nextIndex, nowMillis);
+        progress.hasResponded = membership.isVoter(member);
+        return progress;
     }
 
     long incarnation() {

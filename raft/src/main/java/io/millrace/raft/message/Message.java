@@ -101,6 +101,14 @@ public sealed interface Message {
      */
     record RebuildRequest(NodeId from, NodeId to, long term, long incarnation) implements Message {}
 
+    /**
+     * The leader's response to a message from an incarnation that a later one has replaced. Release 2.1.0 drops it as
+     * invalid.
+     *
+     * @param incarnation the replaced incarnation of the receiver
+     */
+    record Superseded(NodeId from, NodeId to, long term, long incarnation) implements Message {}
+
     /** A follower's request for a read index. */
     record ReadIndexRequest(NodeId from, NodeId to, long term, long readId) implements Message {}
 

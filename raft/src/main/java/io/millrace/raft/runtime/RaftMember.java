@@ -498,7 +498,7 @@ final class RaftMember {
             buffer.pause();
             return effects.persist(next).thenRun(persisted -> {
                 buffer.resume();
-                logRecoveryCompleted(next.recovering());
+                logRecoveryChange(next.recovering());
                 performSideEffects(out);
             });
         }
@@ -506,10 +506,13 @@ final class RaftMember {
         return none();
     }
 
-    private void logRecoveryCompleted(boolean recovering) {
+    private void logRecoveryChange(boolean recovering) {
         if (wasRecovering && !recovering) {
             boolean votes = core.membership().isVoter(core.self());
             actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
+        } else if (recovering && !wasRecovering) {
+            actor.getLog().warn("{} runs on an outdated copy of its data; it cannot vote until it has caught up from the other"
+            + " replicas", group.id());
         }
         wasRecovering = recovering;
     }

@@ -66,6 +66,8 @@ public final class RaftMessageCodec {
             to.putLong(probe.round());
         } else if (message instanceof Message.LeadershipConfirmed confirmed) {
             to.putLong(confirmed.round()).putLong(confirmed.incarnation());
+        } else if (message instanceof Message.Superseded notice) {
+            to.putLong(notice.incarnation());
         } else if (message instanceof Message.RebuildRequest request) {
             to.putLong(request.incarnation());
         } else if (message instanceof Message.ReadIndexRequest request) {
@@ -138,6 +140,8 @@ public final class RaftMessageCodec {
             return 16;
         } else if (message instanceof Message.Resigned) {
             return 17;
+        } else if (message instanceof Message.Superseded) {
+            return 18;
         }
         throw new IllegalArgumentException("No type code for " + message.getClass());
     }
@@ -188,6 +192,7 @@ public final class RaftMessageCodec {
                 new Message.SnapshotReceived(sender, to, term, getSnapshotId(from), from.getLong(), from.getLong());
             case 16 -> new Message.RebuildRequest(sender, to, term, from.getLong());
             case 17 -> new Message.Resigned(sender, to, term);
+            case 18 -> new Message.Superseded(sender, to, term, from.getLong());
             default -> throw new IllegalArgumentException("Unknown Raft message type " + type);
         };
     }

@@ -1,5 +1,7 @@
 package io.millrace.raft.core;
 
+import io.millrace.raft.membership.Configuration;
+import java.util.List;
 import static io.millrace.raft.core.RaftHarness.SELF;
 import static io.millrace.raft.core.RaftHarness.at;
 import static io.millrace.raft.core.RaftHarness.messages;
@@ -171,6 +173,19 @@ class RaftRecoveryTest {
             assertThat(restarted(3, known, 5).membership()).isEqualTo(SELF_REJOINING);
         }
 
+        @Test
+        void takesNewIncarnationOnlyIfItsOwnIsSuperseded() {
+            RaftHarness harness = restarted(3, new HardState(5, Optional.empty(), 7, false, List.of()), 5);
+            assertThat(harness.receive(new Message.Superseded(node(2), SELF, 5, 6)).hardState()).isEmpty();
+
+            Message notice = new Message.Superseded(node(2), SELF, 5, 7);
+            HardState rejoining = harness.receive(notice).hardState().orElseThrow();
+            assertThat(rejoining.recovering()).isTrue();
+            assertThat(rejoining.incarnation()).isNotIn(0L, 7L, 8L);
+            assertThat(rejoining.vote()).contains(node(2));
+            assertThat(harness.receive(notice).hardState()).isEmpty();
+        }
+
         private RaftHarness recovering() {
             return restarted(3, HardState.recovering(0, Optional.empty(), NEW_INCARNATION));
         }
@@ -249,6 +264,29 @@ class RaftRecoveryTest {
             harness.receiveRejected(3, 2, LogPosition.ZERO, NEW_INCARNATION);
             harness.receiveAccepted(3, 3, 0);
             assertThat(harness.peer(3).matchIndex()).isZero();
+        }
+
+        @Test
+        void newLeaderDoesNotMistakeRestoredVoterForApprovedRebuild() {
+            RaftHarness harness = leaderOfRebuiltVoter();
+            assertThat(reply(harness.receiveRejected(3, 2, LogPosition.ZERO, NEW_INCARNATION - 1)))
+                    .isEqualTo(new Message.Superseded(SELF, node(3), 3, NEW_INCARNATION - 1));
+        }
+
+        @Test
+        void demotesRestoredVoterWhoseIncarnationItDoesNotRecognize() {
+            RaftHarness harness = leaderOfRebuiltVoter();
+            harness.receiveRejected(3, 2, LogPosition.ZERO, 5);
+            assertThat(harness.membership()).isEqualTo(voters(1, 2, 3).with(node(3), MemberType.REJOINING, 5));
+        }
+
+        private RaftHarness leaderOfRebuiltVoter() {
+            var promoted = new Configuration(at(1, 1), voters(1, 2, 3).with(node(3), MemberType.VOTER, NEW_INCARNATION));
+            RaftHarness harness = restarted(3, new HardState(2, Optional.empty(), 0, false, List.of(promoted)), 1, 2);
+            harness.winElection();
+            harness.allDurable();
+            harness.allAccepted(2);
+            return harness;
         }
 
         @Test

@@ -1,5 +1,6 @@
 package io.millrace.raft.core;
 
+import io.millrace.raft.model.Entry;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Input;
@@ -29,6 +30,7 @@ final class ScenarioCluster {
     private final List<Message> inFlight = new ArrayList<>();
     private final Set<NodeId> isolated = new TreeSet<>();
     private final List<String> output = new ArrayList<>();
+    private final TreeMap<NodeId, Runnable> backups = new TreeMap<>();
     private List<NodeId> hidden = List.of();
     private RaftSettings settings = RaftHarness.SETTINGS.withQuiesceAfterMillis(RaftSettings.NEVER);
     private Membership bootstrap = RaftHarness.voters(1);
@@ -40,6 +42,8 @@ final class ScenarioCluster {
         switch (words.get(0)) {
             case "start" -> start(args);
             case "empty-disk" -> add(id(args), HardState.recovering(0, Optional.empty(), ++lastIncarnation));
+            case "back-up" -> backUp(id(args));
+            case "restore" -> Objects.requireNonNull(backups.get(id(args))).run();
             case "quiesce-after" -> settings = settings.withQuiesceAfterMillis(Long.parseLong(args.get(0)));
             case "entries-per-message" -> member(id(args)).entriesPerMessage = Integer.parseInt(args.get(1));
             case "tick" -> tick(member(id(args)));
@@ -86,6 +90,15 @@ final class ScenarioCluster {
     private void add(NodeId id, HardState hardState, long... terms) {
         RaftHarness harness = new RaftHarness(id, bootstrap, settings, hardState, terms);
         members.put(id, new ScenarioMember(harness, inFlight, terms));
+    }
+
+    private void backUp(NodeId id) {
+        HardState hardState = member(id).core.status().hardState();
+        TreeMap<Long, Entry> log = new TreeMap<>(member(id).log);
+        backups.put(id, () -> {
+            add(id, hardState, log.values().stream().mapToLong(Entry::term).toArray());
+            member(id).log.putAll(log);
+        });
     }
 
     private void elect(NodeId id) {

@@ -63,6 +63,8 @@ final class ScenarioText {
         out.committed().ifPresent(index -> effects.add("commits " + index));
         if (before.recovering() && !after.recovering()) {
             effects.add("recovers");
+        } else if (before.incarnation() != after.incarnation()) {
+            effects.add("becomes" + incarnation(after.incarnation()));
         }
         return effects;
     }

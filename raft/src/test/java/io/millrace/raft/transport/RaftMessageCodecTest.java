@@ -41,6 +41,7 @@ public class RaftMessageCodecTest {
                 new Message.LeadershipProbe(one, two, 4, 9),
                 new Message.LeadershipConfirmed(one, two, 4, 9, 77),
                 new Message.RebuildRequest(one, two, 4, 77),
+                new Message.Superseded(one, two, 4, 77),
                 new Message.ReadIndexRequest(one, two, 4, -7),
                 new Message.ReadIndexResponse(one, two, 4, -7, new ReadOutcome.Ready(12)),
                 new Message.ReadIndexResponse(one, two, 4, -7, new ReadOutcome.Rejected(ReadOutcome.Reason.OVERLOADED)),
