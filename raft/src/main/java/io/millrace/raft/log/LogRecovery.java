@@ -317,7 +317,7 @@ final class LogRecovery {
         if (needsTruncation) {
             // Truncate the file itself. Otherwise a stale but valid frame could later appear to follow a newly written
             // one.
-            writer.truncateToEnd();
+            writer.discardTail();
             changed = true;
         }
         long provenDurable = Math.max(scan.provenDurable(), indexed);

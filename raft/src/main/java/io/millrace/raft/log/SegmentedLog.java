@@ -797,7 +797,7 @@ public final class SegmentedLog implements Closeable {
             indexedEnd = 0;
         }
         Invariant.check(redo == null || !redo.hasRecords(), "a replay of the redo log could undo a truncation");
-        writer.truncateToEnd();
+        writer.discardTail();
         writer.fsync();
         if (wasDurable) {
             TruncationIntent.complete(storage);

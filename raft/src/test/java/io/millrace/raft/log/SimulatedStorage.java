@@ -27,9 +27,13 @@ import org.jspecify.annotations.Nullable;
  * An in-memory directory that simulates worst-case disk behavior. After a crash, each unflushed sector has any one of
  * the states it had since the last fsync, and each unsynced file creation or deletion may or may not have happened. All
  * randomness comes from the {@link Random} passed to {@link #crash}.
+ *
+ * <p>A truncation frees only whole blocks. The rest of the last block is zeroed like any other write, so a crash or a
+ * failed fsync can leave its old bytes on disk. They can become visible again when the file grows.
  */
 public final class SimulatedStorage implements Storage {
     private static final int SECTOR_BYTES = 512;
+    private static final int BLOCK_BYTES = 4096;
 
     /** An operation that can be made to fail once. */
     private enum Fault {
@@ -86,12 +90,14 @@ public final class SimulatedStorage implements Storage {
             }
             dirtySectors.forEach((sector, images) -> store(sector, images.get(images.size() - 1)));
             if (!dirtySizes.isEmpty()) {
-                int before = durableSize;
                 durableSize = dirtySizes.get(dirtySizes.size() - 1);
-                // As in crash(), nothing remains beyond a stored size.
-                Arrays.fill(durable, Math.min(durableSize, before), before, (byte) 0);
+                Arrays.fill(durable, Math.min(endOfLastBlock(), durable.length), durable.length, (byte) 0);
             }
             clearDirty();
+        }
+
+        private int endOfLastBlock() {
+            return durableSize + Math.floorMod(-durableSize, BLOCK_BYTES);
         }
 
         void clearDirty() {
@@ -108,6 +114,7 @@ public final class SimulatedStorage implements Storage {
         }
 
         void crash(Random random) {
+            byte[] before = durable.clone();
             int outcome =
                     random.nextInt(4); // 0: no write reached the disk; 1: all writes did; otherwise a random subset
             dirtySectors.forEach((sector, images) -> {
@@ -134,6 +141,9 @@ public final class SimulatedStorage implements Storage {
             Arrays.fill(durable, durableSize, durable.length, (byte) 0);
             content = durable.clone();
             size = durableSize;
+            for (int at = durableSize; at < Math.min(endOfLastBlock(), before.length); at++) {
+                durable[at] = before[at];
+            }
         }
     }
 

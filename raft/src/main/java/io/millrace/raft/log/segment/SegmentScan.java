@@ -50,6 +50,11 @@ public final class SegmentScan {
                 scan.problem = frames.problem();
                 break;
             }
+            if (frames.term() < segment.last().term()) {
+                // Terms never fall within a log, so this frame is left over from before a truncation.
+                scan.problem = "a frame of term " + frames.term() + " after term " + segment.last().term();
+                break;
+            }
             scan.foundValidFrame = true;
             scan.provenDurable = Math.max(scan.provenDurable, frames.durableIndex());
             if (frames.isFlushMarker()) {

@@ -1,5 +1,6 @@
 package io.millrace.raft.log.segment;
 
+import java.util.Arrays;
 import io.millrace.raft.log.storage.BufferPool;
 import io.millrace.raft.log.storage.ChannelFile;
 import io.millrace.raft.log.storage.StorageFile;
@@ -272,6 +273,29 @@ public final class SegmentWriter {
                 Payload.EMPTY);
         file.write(ByteBuffer.wrap(header), segment.end());
         lastBlock = null; // minimize the memory held by an idle log
+    }
+
+    /**
+     * Truncates frames after the end of the segment, so that they can never be read again. The caller must fsync.
+     *
+     * <p>A truncation frees only whole blocks. A crash or a failed fsync can store the new size without the zeros for
+     * the rest of the last block. If the file then grows and the power fails, an old frame can follow a new one, with
+     * the expected index and a valid checksum. That part of the block is therefore overwritten and flushed first.
+     *
+     * <p>The filler is not zero. If its fsync fails, it is only in the page cache. Recovery would take zeros for
+     * preallocated space, but takes the filler for a torn write, and calls this method again.
+     */
+    public synchronized void discardTail() throws IOException {
+        write();
+        long end = segment.end();
+        int keptBytes = (int) Math.min(file.size() - end, Math.floorMod(-end, ChannelFile.BLOCK_BYTES));
+        if (keptBytes > 0) {
+            byte[] filler = new byte[keptBytes];
+            Arrays.fill(filler, (byte) 0xFF);
+            file.write(ByteBuffer.wrap(filler), end);
+            fsync();
+        }
+        truncateToEnd();
     }
 
     /** Truncates the preallocated space and any flush marker. The caller must fsync. */

@@ -144,7 +144,7 @@ class MutatedCoreTest {
             Mutant.of(
                     "a truncation is not flushed before it is reported",
                     LOG,
-                    "writer.truncateToEnd(); writer.fsync(); if (wasDurable)",
+                    "writer.discardTail(); writer.fsync(); if (wasDurable)",
                     "writer.truncateToEnd(); if (wasDurable)"),
             Mutant.of(
                     "a full segment is not flushed before the next one is created",
@@ -170,7 +170,7 @@ class MutatedCoreTest {
             Mutant.of(
                             "recovery leaves a torn tail after the last valid frame",
                             RECOVERY,
-                            "writer.truncateToEnd(); changed = true;",
+                            "writer.discardTail(); changed = true;",
                             "changed = true;")
                     .lastFoundIn(347),
             new Mutant(
