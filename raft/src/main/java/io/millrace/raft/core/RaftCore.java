@@ -1,5 +1,6 @@
 package io.millrace.raft.core;
 
+import io.millrace.raft.leader.ReplicationFlow;
 import io.millrace.raft.leader.LeaderState;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.membership.Configuration;
@@ -468,7 +469,13 @@ public final class RaftCore {
                 : leadership.countInSyncVoters(index, state.nowMillis());
     }
 
-    /** See {@link LeaderState#forEachVoter}. Does nothing on a member that is not the leader. */
+    /** See {@link LeaderState#flowTo}. Only a leader that is not quiesced has a flow. */
+public ReplicationFlow flowTo(NodeId member) {
+LeaderState leadership = state.leadership();
+return leadership == null || isQuiesced() ? ReplicationFlow.NONE : leadership.flowTo(member, state.nowMillis());
+}
+
+/** See {@link LeaderState#forEachVoter}. Does nothing on a member that is not the leader. */
     public void forEachVoter(ObjLongConsumer<NodeId> action) {
         LeaderState leadership = state.leadership();
         if (leadership != null) {

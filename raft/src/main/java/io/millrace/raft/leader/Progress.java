@@ -1,5 +1,6 @@
 package io.millrace.raft.leader;
 
+import org.jspecify.annotations.Nullable;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.message.HardState;
@@ -24,6 +25,8 @@ public final class Progress {
     private boolean probing = true;
     private boolean probeInFlight;
     private boolean reading;
+/** Whether the follower has rejected a request, and has thereby named the position at which to continue. */
+private boolean hasRejected;
 
     /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */
     private long snapshotBytes;
@@ -45,7 +48,10 @@ public final class Progress {
     private long lastActiveMillis;
 
     private long lastResponseMillis = NEVER_MILLIS;
-    private long lastSentMillis = NEVER_MILLIS;
+    /** When the first message after the last response was sent. Quiescence does not reset it. */
+private long unansweredSinceMillis = NOT_WAITING_MILLIS;
+
+private long lastSentMillis = NEVER_MILLIS;
     private long lastHeartbeatMillis = NEVER_MILLIS;
     /** The time since which a commit index update has been waiting to be sent. */
     private long commitPendingSinceMillis = NOT_WAITING_MILLIS;
@@ -166,7 +172,13 @@ public final class Progress {
     public void onResponse(long nowMillis) {
         lastActiveMillis = nowMillis;
         lastResponseMillis = nowMillis;
-    }
+unansweredSinceMillis = NOT_WAITING_MILLIS;
+}
+
+/** Returns whether the follower has left all messages unanswered for a whole election timeout. */
+boolean isSilent(long nowMillis, RaftSettings settings) {
+return nowMillis - unansweredSinceMillis > settings.electionTimeoutMillisMax();
+}
 
     /** Restarts the wait for a response after quiescence, during which none was expected. */
     void resetActivityTimeout(long nowMillis) {
@@ -195,6 +207,7 @@ public final class Progress {
     /** Records that entries or a heartbeat were sent. Both carry the commit index. */
     public void onMessageSent(long nowMillis) {
         lastSentMillis = nowMillis;
+unansweredSinceMillis = Math.min(unansweredSinceMillis, nowMillis);
         commitPendingSinceMillis = NOT_WAITING_MILLIS;
     }
 
@@ -245,7 +258,9 @@ public final class Progress {
             probeInFlight = true;
         } else {
             nextIndex = lastIndex + 1;
-            inflight.add(new Inflight(lastIndex, sizeBytes));
+}
+if (!probing || hasRejected) {
+inflight.add(new Inflight(lastIndex, sizeBytes));
             inflightBytes += sizeBytes;
         }
     }
@@ -255,6 +270,11 @@ public final class Progress {
         staleRejections = 0;
         matchIndex = Math.max(matchIndex, newMatchIndex);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
+if (probing && !inflight.isEmpty()) {
+// A follower with a slow disk accepts the next heartbeat before the entries of the probe, which must not be
+// sent twice. If they were lost instead, the follower rejects the next message.
+nextIndex = Math.max(nextIndex, inflight.peekLast().lastIndex() + 1);
+}
         probing = false;
         probeInFlight = false;
         while (!inflight.isEmpty() && inflight.peekFirst().lastIndex() <= matchIndex) {
@@ -281,6 +301,7 @@ public final class Progress {
             staleRejections = 0;
         }
         nextIndex = Math.max(matchIndex + 1, Math.min(nextIndex, retryFrom));
+hasRejected = true;
         probing = true;
         probeInFlight = false;
         inflight.clear();

@@ -1,5 +1,10 @@
 package io.millrace.raft.runtime;
 
+import akka.actor.typed.ActorRef;
+import java.util.HashMap;
+import java.util.Map;
+import io.millrace.raft.transport.SendWindow;
+import io.millrace.raft.leader.ReplicationFlow;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.raft.core.RaftCore;
@@ -21,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads the entries and snapshots that followers lack from the leader's log and sends them. Sends to catching-up
  * members are throttled. Part of {@link RaftMember}, which feeds the returned inputs to the Raft core.
+ *
+ * <p>Each message needs space in the {@link SendWindow} of the follower's broker. A silent follower gets only heartbeats
+ * and holds no space, so that a replica that has failed or is not open yet does not block the other groups.
  */
 final class LogSender {
     /** The continuation of an operation started by this class. */
@@ -42,7 +50,36 @@ final class LogSender {
         INSTANCE
     }
 
-    private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+    private record WindowOpened(NodeId to) implements Event {}
+
+/** The flow control for one follower. */
+private static final class Follower {
+final SendWindow.Account account;
+
+/** The send that waits for the window. */
+@Nullable Event waiting;
+
+/** The last snapshot chunk that was sent, until it counts as lost. */
+Output.@Nullable SendSnapshot chunk;
+
+long chunkSentMillis;
+int lastMessageBytes;
+
+Follower(SendWindow.Account account) { this.account = account; }
+
+void onSent(int sizeBytes) {
+account.onSent(sizeBytes);
+lastMessageBytes = sizeBytes;
+}
+}
+
+/**
+ * The election timeouts after which a snapshot chunk counts as lost. The core asks for it again after each heartbeat,
+ * but a chunk that waits for a slow disk is far more likely than a lost one.
+ */
+private static final int CHUNK_ELECTION_TIMEOUTS = 10;
+
+private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
     private final ActorContext<RaftCommand> actor;
     private final TimerScheduler<RaftCommand> timers;
@@ -53,6 +90,7 @@ final class LogSender {
     private final SnapshotSender snapshots;
     private final Consumer<Message> peers;
     private final CatchUpThrottle throttle;
+private final Map<NodeId, Follower> followers = new HashMap<>();
 
     LogSender(
             ActorContext<RaftCommand> actor,
@@ -79,49 +117,131 @@ final class LogSender {
         return !group.id().isMetadata() && !core.membership().isVoter(member);
     }
 
-    /** Releases the delayed sends of members that have caught up. */
-    void releaseCaughtUp() {
-        throttle.releaseCaughtUp();
-    }
+    /** Returns acknowledged bytes to the windows, and releases the delayed sends of members that have caught up. */
+void afterStep() {
+throttle.releaseCaughtUp();
+followers.forEach(this::updateWindow);
+}
 
-    /** Sends entries. Returns the result if they were sent from the cache; otherwise the result follows in an event. */
+private void updateWindow(NodeId member, Follower follower) {
+ReplicationFlow flow = core.flowTo(member);
+if (follower.chunk != null && (!flow.needsSnapshot() || context.monotonicMillis().getAsLong() - follower.chunkSentMillis > CHUNK_ELECTION_TIMEOUTS * context.raft().electionTimeoutMillisMin())) {
+follower.chunk = null;
+}
+follower.account.setInflight(flow.inflightBytes() + (follower.chunk == null ? 0 : follower.lastMessageBytes));
+}
+
+void stop() {
+followers.values().forEach(follower -> follower.account.close());
+}
+
+private Follower follower(NodeId member) {
+return followers.computeIfAbsent(member, to -> {
+// The metadata group must not wait behind records, so it has a window of its own, without a limit.
+SendWindow window = group.id().isMetadata() ? new SendWindow() : context.connections().sendWindow(to.value());
+ActorRef<RaftCommand> self = actor.getSelf();
+return new Follower(window.newAccount(() -> self.tell(new WindowOpened(to))));
+});
+}
+
+/** Sends entries. Returns the result if they were sent from the cache; otherwise the result follows in an event. */
     Optional<Input> send(Output.Replicate request) {
-        boolean isRecent = log.isCached(request.firstIndex());
+        if (!isNeeded(request)) { return Optional.of(nothingSent(request)); }
+boolean isRecent = log.isCached(request.firstIndex());
         return throttle.mustWait(request.to(), isRecent, new SendEntries(request))
                 ? Optional.empty()
-                : readAndSend(request);
+                : sendWithinWindow(request);
     }
 
-    void send(Output.SendSnapshot request) {
-        if (!throttle.mustWait(request.to(), false, new SendSnapshotChunk(request))) {
-            readAndSend(request);
-        }
-    }
+    /** Sends a snapshot chunk. Returns the result if there is nothing to send; otherwise it follows in an event. */
+Optional<Input> send(Output.SendSnapshot request) {
+Follower follower = follower(request.to());
+if (request.equals(follower.chunk) || !core.flowTo(request.to()).needsSnapshot()) {
+return Optional.of(new Input.SnapshotSent(request.to(), request.term(), false));
+}
+follower.chunk = null;
+if (!throttle.mustWait(request.to(), false, new SendSnapshotChunk(request))) {
+sendWithinWindow(request);
+}
+return Optional.empty();
+}
 
-    Optional<Input> on(Event event) {
+/** Returns false if the follower is silent, or has asked for other entries while the request was waiting. */
+private boolean isNeeded(Output.Replicate request) {
+return core.isLeaderIn(request.term()) && core.flowTo(request.to()).nextIndex() == request.firstIndex();
+}
+
+Optional<Input> on(Event event) {
         if (event instanceof EntriesRead read) {
             return Optional.of(onEntriesRead(read));
         } else if (event instanceof SnapshotRead read) {
             return Optional.of(onSnapshotRead(read));
         } else if (event instanceof SendEntries delayed
                 && throttle.mayProceed(delayed.request().to(), delayed)) {
-            return readAndSend(delayed.request());
+            return sendWithinWindow(delayed.request());
         } else if (event instanceof SendSnapshotChunk delayed
                 && throttle.mayProceed(delayed.request().to(), delayed)) {
-            readAndSend(delayed.request());
-        } else if (event instanceof CheckSnapshot) {
+            sendWithinWindow(delayed.request());
+        } else if (event instanceof WindowOpened opened) {
+return onWindowOpened(follower(opened.to()));
+} else if (event instanceof CheckSnapshot) {
             closeSnapshotIfUnused();
         }
         return Optional.empty();
     }
 
-    private Optional<Input> readAndSend(Output.Replicate request) {
-        CompletableFuture<List<Entry>> entries = log.read(request.firstIndex(), request.lastIndex(), request.maxBytes())
-                .toCompletableFuture();
-        if (entries.isDone() && !entries.isCompletedExceptionally()) {
-            return Optional.of(send(request, entries.join()));
-        }
-        actor.pipeToSelf(
+    /** The size of cached entries is known. A read from the disk starts only when it has space for a full message. */
+private Optional<Input> sendWithinWindow(Output.Replicate request) {
+Follower follower = follower(request.to());
+CompletableFuture<List<Entry>> cached = log.isCached(request.firstIndex()) ? read(request) : null;
+int sizeBytes = cached != null && hasSucceeded(cached) ? sizeOf(cached.join())
+: Math.max(request.maxBytes(), follower.lastMessageBytes);
+if (!follower.account.reserve(sizeBytes)) {
+follower.waiting = new SendEntries(request);
+return Optional.empty();
+}
+follower.waiting = null;
+return sendWhenRead(request, cached == null ? read(request) : cached);
+}
+
+private void sendWithinWindow(Output.SendSnapshot request) {
+Follower follower = follower(request.to());
+follower.waiting = null;
+if (follower.account.reserve(context.raft().appendBytesMax())) {
+readAndSend(request);
+} else {
+follower.waiting = new SendSnapshotChunk(request);
+}
+}
+
+private Optional<Input> onWindowOpened(Follower follower) {
+if (follower.account.isWaiting()) {
+return Optional.empty(); // The notice was for a send of an earlier term.
+}
+Event waiting = follower.waiting;
+follower.waiting = null;
+if (waiting instanceof SendEntries entries) {
+Output.Replicate request = entries.request();
+return isNeeded(request) ? sendWhenRead(request, read(request)) : Optional.of(send(request, List.of()));
+} else if (waiting instanceof SendSnapshotChunk chunk) {
+readAndSend(chunk.request());
+}
+return Optional.empty();
+}
+
+private CompletableFuture<List<Entry>> read(Output.Replicate request) {
+return log.read(request.firstIndex(), request.lastIndex(), request.maxBytes()).toCompletableFuture();
+}
+
+private static boolean hasSucceeded(CompletableFuture<?> read) {
+return read.isDone() && !read.isCompletedExceptionally();
+}
+
+private Optional<Input> sendWhenRead(Output.Replicate request, CompletableFuture<List<Entry>> entries) {
+if (hasSucceeded(entries)) {
+return Optional.of(send(request, entries.join()));
+}
+actor.pipeToSelf(
                 entries, (read, failure) -> new EntriesRead(request, read == null ? List.of() : read, failure));
         return Optional.empty();
     }
@@ -161,7 +281,12 @@ final class LogSender {
             Message.InstallSnapshot message = core.installSnapshot(request, snapshot);
             sizeBytes = message.chunk().sizeBytes();
             peers.accept(message);
-        }
+context.metrics().replicated(sizeBytes);
+}
+Follower follower = follower(request.to());
+follower.onSent(sizeBytes);
+follower.chunk = sizeBytes > 0 ? request : null;
+follower.chunkSentMillis = context.monotonicMillis().getAsLong();
         throttle.onSent(request.to(), sizeBytes);
         reportCorruption(read.failure());
         closeSnapshotIfUnused();
@@ -174,16 +299,15 @@ final class LogSender {
     }
 
     private Input send(Output.Replicate request, List<Entry> entries) {
-        if (entries.isEmpty() || !core.isLeaderIn(request.term())) {
-            throttle.onSent(request.to(), 0);
-            return new Input.Sent(request.to(), request.term(), request.firstIndex(), request.firstIndex() - 1, 0);
-        }
-        peers.accept(core.appendRequest(request, entries));
-        int sizeBytes = 0;
-        for (Entry entry : entries) {
-            sizeBytes += entry.payload().sizeBytes();
-        }
-        context.metrics().replicated(sizeBytes);
+        if (entries.isEmpty() || !isNeeded(request)) {
+throttle.onSent(request.to(), 0);
+follower(request.to()).onSent(0);
+return nothingSent(request);
+}
+peers.accept(core.appendRequest(request, entries));
+int sizeBytes = sizeOf(entries);
+follower(request.to()).onSent(sizeBytes);
+context.metrics().replicated(sizeBytes);
         throttle.onSent(request.to(), sizeBytes);
         return new Input.Sent(
                 request.to(),
@@ -192,4 +316,14 @@ final class LogSender {
                 entries.get(entries.size() - 1).index(),
                 sizeBytes);
     }
+
+private static Input nothingSent(Output.Replicate request) {
+return new Input.Sent(request.to(), request.term(), request.firstIndex(), request.firstIndex() - 1, 0);
+}
+
+private static int sizeOf(List<Entry> entries) {
+int sizeBytes = 0;
+for (Entry entry : entries) { sizeBytes += entry.payload().sizeBytes(); }
+return sizeBytes;
+}
 }

@@ -199,6 +199,7 @@ final class RaftMember {
         reportQuiesced(false);
         log.release();
         snapshots.close();
+sender.stop();
     }
 
     /**
@@ -532,7 +533,9 @@ final class RaftMember {
             for (Output.Replicate request : out.replicate()) {
                 sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
             }
-            out.sendSnapshot().forEach(sender::send);
+            for (Output.SendSnapshot request : out.sendSnapshot()) {
+sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
+}
             writeLog(out);
             out.storeChunk().ifPresent(chunk -> writer.tell(new LogWriter.StoreChunk(chunk)));
             out.truncatePrefixTo().ifPresent(index -> truncatePrefix(index));
@@ -540,7 +543,7 @@ final class RaftMember {
         schedule(core.deadlineMillis());
         electionPermit.releaseIfDone(core.isElecting(), nowMillis());
         schedule(electionPermit.expiryMillis());
-        sender.releaseCaughtUp();
+        sender.afterStep();
         if (core.mustDiscardLog() && !quarantined) {
             quarantineLog();
             return;

@@ -1,5 +1,8 @@
 package io.millrace.raft.transport;
 
+import java.util.stream.Collectors;
+import java.util.Set;
+import java.util.function.LongSupplier;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
@@ -159,7 +162,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private final ExecutorService resolver =
             Executors.newCachedThreadPool(new DefaultThreadFactory("replication-dns", true));
 
-    private long ticks;
+    private volatile LongSupplier entryMemoryBytes = () -> 0;
+private long ticks;
 
     /**
      * Binds the listener and starts the event loops.
@@ -237,7 +241,17 @@ public final class PeerConnections implements PeerTransport, Closeable {
         monitor.setVitals(vitals);
     }
 
-    /** Returns the vitals of the brokers to which this one has a working link, by broker id. They may have no route. */
+    /**
+ * Makes the other brokers limit their {@link SendWindow}s to this one.
+ *
+ * @param memoryBytes supplies the memory for received entries that are not on disk yet, or 0 to announce no limit
+ */
+public void announceWindows(LongSupplier memoryBytes) { entryMemoryBytes = memoryBytes; }
+
+@Override
+public SendWindow sendWindow(int brokerId) { return monitor.sendWindow(brokerId); }
+
+/** Returns the vitals of the brokers to which this one has a working link, by broker id. They may have no route. */
     public Map<Integer, Vitals> vitals() {
         Map<Integer, Vitals> byId = new TreeMap<>();
         monitor.linkedPeers().forEach((peer, vitals) -> byId.put(peer.brokerId(), vitals));
@@ -427,6 +441,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
             }
             peers.forEach(this::checkConnection);
             monitor.onTick(peers.keySet());
+monitor.setEntryMemory(entryMemoryBytes.getAsLong());
         } catch (RuntimeException e) { // An exception would cancel the periodic task.
             LOG.warn("Cannot check the peer connections", e);
         }

@@ -1,5 +1,6 @@
 package io.millrace.raft.transport;
 
+import java.util.concurrent.ConcurrentHashMap;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RunningClock;
 import io.millrace.raft.model.Payload;
@@ -25,7 +26,9 @@ final class PeerMonitor {
     private final EventLoop loop;
     private final ReceiverRegistry receivers;
     private final List<Consumer<Map<Integer, PeerRoute>>> subscribers = new ArrayList<>();
-    private boolean updateScheduled;
+    private final PeerConnections.Limits limits;
+private final Map<Integer, SendWindow> windows = new ConcurrentHashMap<>();
+private boolean updateScheduled;
     private volatile Map<Integer, PeerRoute> routes = Map.of();
     private volatile Payload state = Payload.EMPTY;
 
@@ -33,6 +36,7 @@ final class PeerMonitor {
         this.liveness = new PeerLiveness(settings.self(), settings.timeout().toMillis());
         this.clock = new RunningClock(System::nanoTime, settings.tick().multipliedBy(2));
         this.loop = loop;
+this.limits = settings.limits();
         this.receivers = receivers;
     }
 
@@ -51,7 +55,25 @@ final class PeerMonitor {
         state = announced;
     }
 
-    synchronized void setVitals(Vitals own) {
+    SendWindow sendWindow(int brokerId) {
+return windows.computeIfAbsent(brokerId, id -> new SendWindow());
+}
+
+/** Divides the memory for received entries among the live brokers. See {@link PeerConnections#announceWindows}. */
+synchronized void setEntryMemory(long bytes) {
+liveness.setWindowBytes(windowFor(sharePerPeer(Math.min(bytes, limits.receiveBytesMax()))));
+}
+
+private long sharePerPeer(long bytes) {
+return bytes / Math.max(1, routes.size());
+}
+
+/** Leaves a quarter of the memory for headers, the metadata group and the message that exceeds the window. */
+private static int windowFor(long memoryBytes) {
+return (int) Math.min(Integer.MAX_VALUE, memoryBytes / 4 * 3);
+}
+
+synchronized void setVitals(Vitals own) {
         liveness.setVitals(own);
         scheduleUpdate();
     }
@@ -81,6 +103,9 @@ final class PeerMonitor {
 
     synchronized void onHeartbeat(int brokerId, Heartbeat heartbeat) {
         liveness.onHeartbeat(brokerId, heartbeat, clock.millis());
+// On a slow network, the whole window waits in the send queue. Backlogs may use half of the send budget.
+int queuedBytesMax = windowFor(Math.min(limits.queueBytesMax(), sharePerPeer(limits.sendBytesMax() / 2)));
+sendWindow(brokerId).setLimit(heartbeat.windowBytes() > 0 ? Math.min(heartbeat.windowBytes(), queuedBytesMax) : Long.MAX_VALUE);
         scheduleUpdate();
     }
 
@@ -91,6 +116,7 @@ final class PeerMonitor {
 
     synchronized void onOutboundClosed(int brokerId) {
         liveness.onOutboundClosed(brokerId, clock.millis());
+sendWindow(brokerId).setLimit(Long.MAX_VALUE); // A relayed route would never update the limit.
         scheduleUpdate();
     }
 

@@ -27,4 +27,9 @@ public interface PeerTransport {
     void register(GroupKey group, FrameReceiver member);
 
     void unregister(GroupKey group, FrameReceiver member);
+
+    /** Returns the window for the entries and snapshots that are sent to a broker. By default, it has no limit. */
+    default SendWindow sendWindow(int brokerId) {
+        return new SendWindow();
+    }
 }

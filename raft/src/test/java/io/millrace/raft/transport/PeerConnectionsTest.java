@@ -345,7 +345,7 @@ class PeerConnectionsTest {
             broker(1).connections.addPeer(id(2, unresponsive.getLocalPort()));
             try (Socket socket = unresponsive.accept()) {
                 socket.getOutputStream()
-                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0)
+                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of(), Vitals.UNKNOWN, 0, 0)
                                 .toFrame(null)
                                 .array());
                 awaitClosed(socket);
