@@ -99,7 +99,10 @@ final class OutboundLink {
         return established ? connections.get(0).heardMillis() - heardMillis() : 0;
     }
 
-    synchronized boolean leadsToOtherRunThan(PeerId peer) {
+    /** Returns whether the broker has ever responded on this link. */
+synchronized boolean wasAnswered() { return heartbeat != null; }
+
+synchronized boolean leadsToOtherRunThan(PeerId peer) {
         return heartbeat != null && heartbeat.bootId() != peer.bootId();
     }
 

@@ -115,6 +115,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         final InetSocketAddress address;
         volatile @Nullable OutboundLink link;
         volatile long knownMillis;
+volatile boolean refuses;
         long nextAttemptMillis;
         boolean resolving;
 
@@ -282,7 +283,15 @@ public SendWindow sendWindow(int brokerId) { return monitor.sendWindow(brokerId)
         return true;
     }
 
-    /** Returns the number of brokers to which this one has a working link. */
+    /**
+ * Returns the brokers for which the last connection attempt failed without a timeout, so that their process is
+ * probably gone. The operating system still accepts connections for a paused process.
+ */
+public Set<Integer> refusingBrokers() {
+return peers.entrySet().stream().filter(peer -> peer.getValue().refuses).map(Map.Entry::getKey).collect(Collectors.toSet());
+}
+
+/** Returns the number of brokers to which this one has a working link. */
     public int count() {
         return (int) routes().values().stream().filter(PeerRoute::isDirect).count();
     }
@@ -450,7 +459,10 @@ monitor.setEntryMemory(entryMemoryBytes.getAsLong());
     private void checkConnection(int brokerId, Peer peer) {
         long now = monitor.nowMillis();
         OutboundLink link = peer.link;
-        if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
+if (link != null) {
+peer.refuses = !link.wasAnswered() && (peer.refuses || !link.isOpen());
+}
+if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
             peer.disconnect();
             listener.disconnect(brokerId);
         } else if (link == null || !link.isOpen()) {
@@ -459,6 +471,8 @@ monitor.setEntryMemory(entryMemoryBytes.getAsLong());
         } else if (now - link.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS
                 || link.dataSilenceMillis() > settings.timeout().toMillis()) {
             link.close();
+peer.link = null; // A timeout is not a refusal.
+peer.refuses = false;
         } else {
             link.onTick(ticks % TICKS_PER_PING == 0, ticks % TICKS_PER_DATA_PING == 0);
         }

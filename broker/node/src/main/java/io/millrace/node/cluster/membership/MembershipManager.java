@@ -210,7 +210,7 @@ public final class MembershipManager {
                 metadata.quorum().voters(),
                 metadata.brokers().keySet(),
                 (candidates, absent) -> RestartPlanner.restartable(metadata, candidates, absent));
-        return new MembershipRules.Observation(known, live, akka.refresh(), akka.quarantined());
+        return new MembershipRules.Observation(known, live, akka.refresh(), akka.quarantined(), services.peers.refusingBrokers());
     }
 
     private MemberState ownState(Phase phase, boolean settled) {

@@ -48,7 +48,16 @@ final class MembershipRules {
     /** How long a silent broker is waited for if only unregistered ones wait, which have no partitions and no clients. */
     private static final long FIRST_START_MILLIS = 15_000;
 
-    /** A member that is silent for this long is downed even if it blocks nothing. */
+    /**
+ * How long a join or a leave waits for an unreachable broker that may only be paused. It cannot be much longer,
+ * because a joining broker hosts no replicas, so the partitions that it shares with that broker have no majority.
+ */
+private static final long PAUSE_MILLIS = 6_000;
+
+/** The time that a join needs after the member that blocked it has been downed. */
+private static final long UNBLOCKED_JOIN_MILLIS = 3_000;
+
+/** A member that is silent for this long is downed even if it blocks nothing. */
     private static final long GONE_MILLIS = 600_000;
 
     /** One run of a broker. */
@@ -74,9 +83,10 @@ final class MembershipRules {
      * @param live the live brokers in id order, including this one
      * @param members the other members in this broker's view of its Akka cluster
      * @param quarantined the members that Akka on this broker has quarantined, or that have downed this broker
+     * @param refusing the brokers that refuse connections, and are therefore not just paused
      */
     record Observation(
-            Metadata metadata, List<LiveBroker> live, List<Incarnation> members, Set<Incarnation> quarantined) {}
+            Metadata metadata, List<LiveBroker> live, List<Incarnation> members, Set<Incarnation> quarantined, Set<Integer> refusing) {}
 
     /**
      * The output of one step. Each action except the restart is repeated in later plans until it has had its effect.
@@ -120,6 +130,7 @@ final class MembershipRules {
 
     private Restart restart = Restart.NONE;
     private boolean stopping;
+private long urgentJoinMillis = URGENT_JOIN_MILLIS;
     private Set<Long> downedBootIds = Set.of();
     private long nowMillis;
     private MemberDecisions decisions = MemberDecisions.NONE;
@@ -241,22 +252,26 @@ final class MembershipRules {
 
     /** A sponsor that fails may not have gossiped the join, and the other members then ignore this broker forever. */
     private boolean hasJoinFailed(Observation seen, Phase phase) {
-        boolean sponsorLost = phase == Phase.JOINING && upMembers(seen).noneMatch(member -> member.id.equals(sponsor));
+        boolean sponsorMayReturn = sponsor != null && mayBePaused(seen, sponsor.brokerId) && !downedBootIds.contains(sponsor.bootId);
+boolean sponsorLost = phase == Phase.JOINING && !sponsorMayReturn && upMembers(seen).noneMatch(member -> member.id.equals(sponsor));
         boolean joining = phase == Phase.NOT_JOINED || phase == Phase.JOINING;
         if (!seen.metadata.registered.contains(self.brokerId)) {
             return hasHeld(Condition.JOINING, joining, STUCK_MILLIS + FIRST_START_MILLIS);
         }
-        boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
+        if (joining && mayAnyBePaused(seen)) {
+urgentJoinMillis = PAUSE_MILLIS + UNBLOCKED_JOIN_MILLIS; // The members wait for that broker first.
+}
+boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
         if (rejoinPolicy == RejoinPolicy.AFTER_JOINING) {
             // The brokers that restart with this one look like a fault, but a detachment would now be final.
             return hasHeld(
                             Condition.JOINING,
                             joining,
                             STUCK_MILLIS + REJOIN_MILLIS_PER_BROKER * seen.metadata.registered.size())
-                    || (urgent && hasHeld(Condition.JOINING, joining, URGENT_JOIN_MILLIS) && isNeeded(seen))
+                    || (urgent && hasHeld(Condition.JOINING, joining, urgentJoinMillis) && isNeeded(seen))
                     || sponsorLost;
         }
-        return hasHeld(Condition.JOINING, joining, urgent ? URGENT_JOIN_MILLIS : STUCK_MILLIS) || sponsorLost;
+        return hasHeld(Condition.JOINING, joining, urgent ? urgentJoinMillis : STUCK_MILLIS) || sponsorLost;
     }
 
     private boolean isNeeded(Observation seen) {
@@ -334,11 +349,12 @@ final class MembershipRules {
     // Proposals
 
     private Optional<MetadataCommand.MemberChange> proposeDowning(Observation seen, List<Incarnation> unreachable) {
-        long waitMillis = downAfterMillis(seen);
+        long pausedMillis = downAfterMillis(seen, true);
+long goneMillis = downAfterMillis(seen, false);
         List<Long> bootIds = unreachable.stream()
                 .filter(member -> !downedBootIds.contains(member.bootId))
                 .filter(member -> nowMillis - unreachableSinceMillis.getOrDefault(member, nowMillis)
-                        >= replacedAfterMillis(seen, member).orElse(waitMillis))
+                        >= replacedAfterMillis(seen, member).orElse(mayBePaused(seen, member.brokerId) ? pausedMillis : goneMillis))
                 .map(Incarnation::bootId)
                 .toList();
         return bootIds.isEmpty()
@@ -353,7 +369,7 @@ final class MembershipRules {
     private Optional<Long> replacedAfterMillis(Observation seen, Incarnation member) {
         if (member.bootId == decisions.seedBootId() && find(member).isPresent()) {
             // A seed is detached until it has started its generation, and its next heartbeat may be late.
-            return Optional.of(patienceMillis(seen, self));
+            return Optional.of(patienceMillis(seen, self, false));
         }
         return Optional.ofNullable(liveById.get(member.brokerId))
                 .map(broker -> broker.id.equals(member)
@@ -364,22 +380,22 @@ final class MembershipRules {
     }
 
     /** Every change of Akka's membership waits for all members, so every silent member blocks it. */
-    private long downAfterMillis(Observation seen) {
+    private long downAfterMillis(Observation seen, boolean mayBePaused) {
         boolean hasController = !controllers(seen).isEmpty();
         long idleMillis = hasController ? GONE_MILLIS : Math.max(graceMillis, IDLE_CONTROLLER_MILLIS);
         return seen.live.stream()
                 .filter(broker -> (belongs(broker) && broker.state.phase() != Phase.UP)
                         || (!hasController && broker.state.needsController()))
-                .mapToLong(broker -> patienceMillis(seen, broker.id))
+                // A broker that is Up has a request for the controller, and a failover does not wait for a pause to end.
+.mapToLong(broker -> patienceMillis(seen, broker.id, mayBePaused && broker.state.phase() != Phase.UP))
                 .min()
                 .orElse(idleMillis);
     }
 
     /** Returns how long a broker waits for a silent one. A first start can starve a small machine of CPU time. */
-    private long patienceMillis(Observation seen, Incarnation waiting) {
+    private long patienceMillis(Observation seen, Incarnation waiting, boolean toleratesPause) {
         return seen.metadata.registered.contains(waiting.brokerId)
-                ? graceMillis
-                : Math.max(graceMillis, FIRST_START_MILLIS);
+                ? Math.max(graceMillis, toleratesPause ? PAUSE_MILLIS : 0) : Math.max(graceMillis, FIRST_START_MILLIS);
     }
 
     /** Avoids the seed of the failed generation, and prefers a broker that has joined nothing yet. */
@@ -388,12 +404,13 @@ final class MembershipRules {
                 && seen.live.stream()
                         .anyMatch(broker -> broker.id.bootId == decisions.seedBootId()
                                 && broker.state.generation() != decisions.generation());
-        boolean noMember = hasHeld(
+        boolean isJoining = generation != MemberState.DETACHED;
+boolean noMember = hasHeld(
                 Condition.NO_MEMBER,
                 hasMajority && !seedIsStarting && upMembers(seen).findAny().isEmpty(),
                 decisions.generation() == 0 || (areAllAlive(seen) && seen.metadata.registered.contains(self.brokerId))
                         ? 0
-                        : patienceMillis(seen, self));
+                        : patienceMillis(seen, self, isJoining && mayAnyBePaused(seen)));
         boolean stuck = hasHeld(
                 Condition.NO_CONTROLLER, hasMajority && controllers(seen).size() != 1, STUCK_MILLIS + graceMillis);
         if (!noMember && !stuck) {
@@ -429,7 +446,15 @@ final class MembershipRules {
         return Optional.ofNullable(liveById.get(id.brokerId)).filter(broker -> broker.id.equals(id));
     }
 
-    private boolean areAllAlive(Observation seen) {
+    private boolean mayBePaused(Observation seen, int brokerId) {
+return !liveById.containsKey(brokerId) && !seen.refusing.contains(brokerId);
+}
+
+private boolean mayAnyBePaused(Observation seen) {
+return absent.stream().anyMatch(brokerId -> mayBePaused(seen, brokerId));
+}
+
+private boolean areAllAlive(Observation seen) {
         return liveById.keySet().containsAll(seen.metadata.registered);
     }
 

@@ -111,7 +111,10 @@ final class SimulatedMembership {
     /** The brokers that are paused, or killed until their restart. */
     final Set<Integer> silent = new TreeSet<>();
 
-    final Set<Set<Integer>> cutLinks = new HashSet<>();
+    /** The silent brokers that refuse connections. */
+final Set<Integer> refusing = new TreeSet<>();
+
+final Set<Set<Integer>> cutLinks = new HashSet<>();
 
     /** The brokers whose peer connections work although Akka's do not. */
     final Set<Integer> blockedClusterPorts = new TreeSet<>();
@@ -300,7 +303,7 @@ final class SimulatedMembership {
                 redundant ? planner : (candidates, absent) -> Set.of());
         MembershipRules.Plan plan = mutation.apply(node.rules.step(
                 node.runningMillis,
-                new MembershipRules.Observation(metadata, List.copyOf(node.live.values()), others, node.quarantined)));
+                new MembershipRules.Observation(metadata, List.copyOf(node.live.values()), others, node.quarantined, refusing)));
         node.state = MemberState.decode(stateOf(node).encode());
         node.unreachable = plan.unreachable();
         plan.down().forEach(member -> node.gossip.merge(member, DOWN, Entry::merge));
