@@ -1,6 +1,7 @@
 package io.millrace.controller.liveness;
 
 import akka.actor.typed.ActorSystem;
+import java.util.Set;
 
 /**
  * The brokers that this broker can reach over its peer connections, and that can host replicas. One actor updates it;
@@ -8,6 +9,7 @@ import akka.actor.typed.ActorSystem;
  */
 public final class BrokerLiveness {
     private volatile LiveBrokers live = LiveBrokers.NONE;
+    private volatile Set<Integer> stopping = Set.of();
 
     /** Returns this node's address as it appears in {@link LiveBrokers}. */
     public static String addressOf(ActorSystem<?> system) {
@@ -24,5 +26,14 @@ public final class BrokerLiveness {
 
     public void publish(LiveBrokers next) {
         live = next;
+    }
+
+    /** Returns whether a broker has announced that it is about to stop. For this broker, that is final. */
+    public boolean isStopping(int brokerId) {
+        return stopping.contains(brokerId);
+    }
+
+    public void publishStopping(Set<Integer> brokerIds) {
+        stopping = brokerIds;
     }
 }

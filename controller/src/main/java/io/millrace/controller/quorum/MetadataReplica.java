@@ -203,7 +203,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         ActorRef<RaftEvent> owner = context.messageAdapter(RaftEvent.class, FromRaft::new);
         this.raft = context.spawn(raft.apply(owner), "raft", DispatcherSelector.sameAsParent());
         context.watch(this.raft);
-        this.leadershipTransfer = new LeadershipTransfer(context, 0, this.raft, peers::isReachable);
+        this.leadershipTransfer = new LeadershipTransfer(context, 0, this.raft, peers::isRunning);
         this.statusRequests =
                 new PendingStatusRequests(this.raft, context.messageAdapter(RaftStatus.class, RaftStatusReceived::new));
     }

@@ -15,4 +15,14 @@ public interface MemberRouter {
     default OptionalLong bootId(int brokerId) {
         return isReachable(brokerId) ? OptionalLong.of(0) : OptionalLong.empty();
     }
+
+    /** Returns whether a broker, which may be this one, is shutting down. */
+    default boolean isStopping(int brokerId) {
+        return false;
+    }
+
+    /** Returns whether a broker is reachable and is not shutting down, so that it may become a leader. */
+    default boolean isRunning(int brokerId) {
+        return isReachable(brokerId) && !isStopping(brokerId);
+    }
 }

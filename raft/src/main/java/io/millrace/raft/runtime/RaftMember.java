@@ -199,7 +199,7 @@ final class RaftMember {
         reportQuiesced(false);
         log.release();
         snapshots.close();
-sender.stop();
+        sender.stop();
     }
 
     /**
@@ -235,7 +235,7 @@ sender.stop();
         } else if (command instanceof Deadline) {
             scheduledMillis = Long.MAX_VALUE;
             if (core.isCampaignDue(nowMillis())) {
-                return stepIf(electionPermit.request(new Input.TimePassed(), nowMillis()));
+                return campaign(new Input.TimePassed());
             }
             refreshReachability();
             Effect<PersistedHardState, PersistedHardState> effect = step(new Input.TimePassed());
@@ -257,9 +257,9 @@ sender.stop();
         } else if (command instanceof RaftCommand.YieldLeadership) {
             return step(new Input.YieldLeadership());
         } else if (command instanceof RaftCommand.Campaign) {
-            return stepIf(electionPermit.request(new Input.Campaign(), nowMillis()));
+            return campaign(new Input.Campaign());
         } else if (command instanceof ElectionPermit.Granted) {
-            return stepIf(electionPermit.onGranted(nowMillis()));
+            return isBrokerStopping() ? none() : stepIf(electionPermit.onGranted(nowMillis()));
         } else if (command instanceof RaftCommand.ReadIndex read) {
             return step(new Input.ReadIndex(read.readId()));
         } else if (command instanceof RaftCommand.ReachabilityChanged changed) {
@@ -269,6 +269,15 @@ sender.stop();
             return none();
         }
         return effects.unhandled();
+    }
+
+    /** A stopping broker still votes, but does not campaign, because its group would soon need another election. */
+    private Effect<PersistedHardState, PersistedHardState> campaign(Input input) {
+        return isBrokerStopping() ? none() : stepIf(electionPermit.request(input, nowMillis()));
+    }
+
+    private boolean isBrokerStopping() {
+        return context.peers().isStopping(core.self().value());
     }
 
     /** Handles a notification from the failure detector. */
@@ -321,7 +330,7 @@ sender.stop();
         // later.
         boolean isLate =
                 message instanceof Message.PreVoteResponse response && response.granted() && electionPermit.isWaiting();
-        if (isLate || isTransferToFullDisk(message)) {
+        if (isLate || isUnwantedTransfer(message)) {
             return none();
         }
         if (inSyncSet != null && message instanceof Message.AppendAccepted && message.term() == core.term()) {
@@ -332,13 +341,13 @@ sender.stop();
     }
 
     /**
-     * Returns whether this is a leadership transfer to ignore because the disk is too full to accept records. The
-     * leader picks another target next time.
+     * Returns whether this is a leadership transfer to ignore, because this broker is stopping or its disk is too full
+     * to accept records. The leader picks another target next time.
      */
-    private boolean isTransferToFullDisk(Message message) {
+    private boolean isUnwantedTransfer(Message message) {
         return message instanceof Message.TimeoutNow
-                && !group.id().isMetadata()
-                && !context.disk().space().leadersAcceptRecords();
+                && (isBrokerStopping()
+                        || (!group.id().isMetadata() && !context.disk().space().leadersAcceptRecords()));
     }
 
     private Message dropEntriesWithoutSpace(Message message) {
@@ -512,8 +521,11 @@ sender.stop();
             boolean votes = core.membership().isVoter(core.self());
             actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
         } else if (recovering && !wasRecovering) {
-            actor.getLog().warn("{} runs on an outdated copy of its data; it cannot vote until it has caught up from the other"
-            + " replicas", group.id());
+            actor.getLog()
+                    .warn(
+                            "{} runs on an outdated copy of its data; it cannot vote until it has caught up from the other"
+                                    + " replicas",
+                            group.id());
         }
         wasRecovering = recovering;
     }
@@ -534,8 +546,8 @@ sender.stop();
                 sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
             }
             for (Output.SendSnapshot request : out.sendSnapshot()) {
-sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
-}
+                sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
+            }
             writeLog(out);
             out.storeChunk().ifPresent(chunk -> writer.tell(new LogWriter.StoreChunk(chunk)));
             out.truncatePrefixTo().ifPresent(index -> truncatePrefix(index));

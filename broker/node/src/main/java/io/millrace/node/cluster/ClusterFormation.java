@@ -1,5 +1,6 @@
 package io.millrace.node.cluster;
 
+import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
@@ -188,6 +189,11 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     }
 
     private Behavior<Command> onProbe() {
+        if (CoordinatedShutdown.get(getContext().getSystem())
+                .getShutdownReason()
+                .isPresent()) {
+            return Behaviors.ignore(); // A stopping broker must not search for a cluster when it loses its peers.
+        }
         contacts().forEach((contact, expected) -> {
             if (!isConnected(contact) && probesInFlight.add(contact)) {
                 getContext()

@@ -200,6 +200,11 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     }
 
     @Override
+    public boolean isStopping(int brokerId) {
+        return liveness.isStopping(brokerId);
+    }
+
+    @Override
     public OptionalLong bootId(int brokerId) {
         PeerRoute route = peers.routes().get(brokerId);
         return route == null

@@ -37,7 +37,7 @@ public final class LeadershipTransfer {
     private final ActorContext<ReplicaMessage> actor;
     private final int partition;
     private final ActorRef<RaftCommand> raft;
-    private final IntPredicate reachable;
+    private final IntPredicate running;
 
     private @Nullable TransferLeadership currentRequest;
     /** The targets to try after the current one. */
@@ -48,14 +48,14 @@ public final class LeadershipTransfer {
      *
      * @param partition rotates the order of targets, so that the leaders on one broker transfer to different brokers
      * @param raft the replica's Raft actor
-     * @param reachable whether a broker is a reachable member of the cluster
+     * @param running whether a broker is reachable and is not shutting down
      */
     public LeadershipTransfer(
-            ActorContext<ReplicaMessage> actor, int partition, ActorRef<RaftCommand> raft, IntPredicate reachable) {
+            ActorContext<ReplicaMessage> actor, int partition, ActorRef<RaftCommand> raft, IntPredicate running) {
         this.actor = actor;
         this.partition = partition;
         this.raft = raft;
-        this.reachable = reachable;
+        this.running = running;
     }
 
     /**
@@ -81,11 +81,12 @@ public final class LeadershipTransfer {
     }
 
     public void on(Internal event) {
+        remainingTargets.removeIf(broker -> !running.test(broker));
         TransferLeadership request = currentRequest;
         if (request == null) {
             return;
         } else if (event instanceof StatusReceived known && known.status() != null) {
-            selectTargets(request, new TransferCandidates(known.status(), reachable));
+            selectTargets(request, new TransferCandidates(known.status(), running));
         } else if (event instanceof AttemptFinished attempt
                 && attempt.outcome() instanceof TransferOutcome.Transferred) {
             currentRequest = null;

@@ -178,7 +178,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.tiering = new ReplicaTiering(actor, state, raft, context);
         this.reassignment = new ReassignmentTracker(state);
         this.leadershipTransfer =
-                new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isReachable);
+                new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isRunning);
         this.status = new StatusReporter(
                 state,
                 writes,

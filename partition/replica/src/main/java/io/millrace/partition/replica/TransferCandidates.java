@@ -12,12 +12,12 @@ import java.util.function.IntPredicate;
 /** The members that can take over leadership immediately, according to the leader's view of the group. */
 final class TransferCandidates {
     private final RaftStatus leader;
-    private final IntPredicate reachable;
+    private final IntPredicate running;
 
-    /** @param reachable whether a broker is a reachable member of the cluster */
-    TransferCandidates(RaftStatus leader, IntPredicate reachable) {
+    /** @param running whether a broker is reachable and is not shutting down */
+    TransferCandidates(RaftStatus leader, IntPredicate running) {
         this.leader = leader;
-        this.reachable = reachable;
+        this.running = running;
     }
 
     /** Returns why this broker cannot take over, or empty if it can. */
@@ -27,7 +27,7 @@ final class TransferCandidates {
             return Optional.of(TransferFailure.ALREADY_LEADER);
         } else if (peer == null || !peer.voter()) {
             return Optional.of(TransferFailure.NOT_A_VOTER);
-        } else if (!reachable.test(broker)) {
+        } else if (!running.test(broker)) {
             return Optional.of(TransferFailure.UNREACHABLE);
         }
         return hasCaughtUp(peer) ? Optional.empty() : Optional.of(TransferFailure.BEHIND);
@@ -35,9 +35,15 @@ final class TransferCandidates {
 
     /**
      * Returns all eligible brokers, rotated by the given amount so that the leaderships of a stopping broker are spread
-     * out.
+     * out. Returns none if the running voters are not a majority, because a new leader could not serve either.
      */
     List<Integer> eligible(int rotation) {
+        long runningVoters = leader.membership().voters().stream()
+                .filter(voter -> running.test(voter.value()))
+                .count();
+        if (runningVoters < leader.membership().quorum()) {
+            return List.of();
+        }
         List<Integer> brokers = new ArrayList<>(leader.peers().keySet().stream()
                 .map(NodeId::value)
                 .filter(broker -> rejectionReason(broker).isEmpty())

@@ -13,6 +13,10 @@ import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
+import io.millrace.raft.message.Message;
+import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Role;
+import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.testing.Await;
 import java.nio.file.Path;
 import java.util.OptionalInt;
@@ -121,5 +125,27 @@ class LeadershipTransferTest {
     void followerRespondsWithTheCurrentLeader() {
         assertThat(requestTransfer(other(leaderId), OptionalInt.empty()))
                 .isEqualTo(new PartitionReply.NotLeader(7, OptionalInt.of(leaderId)));
+    }
+
+    @Test
+    void leadershipDoesNotMoveToAStoppingBrokerOrToAMinority() {
+        group.announceShutdown(other(leaderId));
+        assertThat(requestTransfer(leaderId, OptionalInt.of(other(leaderId))))
+                .isEqualTo(new PartitionReply.TransferFailed(7, TransferFailure.UNREACHABLE));
+        group.announceShutdown(leaderId);
+        assertThat(requestTransfer(leaderId, OptionalInt.empty()))
+                .isEqualTo(new PartitionReply.TransferFailed(7, TransferFailure.NO_ELIGIBLE_REPLICA));
+    }
+
+    @Test
+    void stoppingBrokerDoesNotCampaign() {
+        int stopping = other(leaderId);
+        group.announceShutdown(stopping);
+        group.isolate(stopping);
+        group.raft(stopping)
+                .tell(new RaftCommand.Deliver(
+                        new Message.TimeoutNow(new NodeId(leaderId), new NodeId(stopping), leader.term())));
+        group.raft(stopping).tell(RaftCommand.Campaign.INSTANCE);
+        assertThat(group.raftStatus(stopping).role()).isEqualTo(Role.FOLLOWER);
     }
 }

@@ -92,6 +92,7 @@ public final class ReplicaGroup implements AutoCloseable {
     private final List<Integer> brokers;
     private final Map<Integer, ActorRef<ReplicaMessage>> running = new ConcurrentHashMap<>();
     private final Set<Integer> isolated = ConcurrentHashMap.newKeySet();
+    private final Set<Integer> stopping = ConcurrentHashMap.newKeySet();
     private final TestProbe<LeaderObserved> observer;
     private final Set<List<?>> announced = ConcurrentHashMap.newKeySet();
     /** Shared by all brokers. A change affects only replicas started afterwards. */
@@ -421,6 +422,11 @@ public final class ReplicaGroup implements AutoCloseable {
         public boolean isReachable(int broker) {
             return !isolated.contains(from) && !isolated.contains(broker);
         }
+
+        @Override
+        public boolean isStopping(int broker) {
+            return stopping.contains(broker);
+        }
     }
 
     /** Changes the topic's segment limits on the running replicas. */
@@ -431,5 +437,10 @@ public final class ReplicaGroup implements AutoCloseable {
 
     public void tellAll(ReplicaMessage message) {
         running.values().forEach(replica -> replica.tell(message));
+    }
+
+    /** Makes all replicas consider a broker to be shutting down. */
+    void announceShutdown(int broker) {
+        stopping.add(broker);
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.node.cluster.membership;
 
+import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -123,6 +124,11 @@ public final class MembershipManager {
             manager.akka.subscribe(
                     context.messageAdapter(ClusterEvent.ClusterDomainEvent.class, event -> Step.AKKA_CHANGED));
             context.pipeToSelf(services.shardRunning, (running, failure) -> Step.INPUT_CHANGED);
+            CoordinatedShutdown.get(context.getSystem())
+                    .addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "announce-shutdown", () -> {
+                        self.tell(Step.INPUT_CHANGED);
+                        return CompletableFuture.completedFuture(Done.done());
+                    });
             services.peers.subscribe(routes -> self.tell(Step.INPUT_CHANGED));
             services.metadata.subscribe(context.messageAdapter(MetadataView.State.class, state -> Step.INPUT_CHANGED));
             return Behaviors.supervise(Behaviors.<Step>receiveMessage(step -> {
@@ -210,7 +216,8 @@ public final class MembershipManager {
                 metadata.quorum().voters(),
                 metadata.brokers().keySet(),
                 (candidates, absent) -> RestartPlanner.restartable(metadata, candidates, absent));
-        return new MembershipRules.Observation(known, live, akka.refresh(), akka.quarantined(), services.peers.refusingBrokers());
+        return new MembershipRules.Observation(
+                known, live, akka.refresh(), akka.quarantined(), services.peers.refusingBrokers());
     }
 
     private MemberState ownState(Phase phase, boolean settled) {
@@ -275,6 +282,12 @@ public final class MembershipManager {
                 .map(broker -> broker.id().brokerId())
                 .collect(Collectors.toCollection(TreeSet::new));
         services.liveness.publish(new LiveBrokers(up, new TreeSet<>(), withoutStore));
+        services.liveness.publishStopping(seen.live().stream()
+                .filter(broker -> broker.id().equals(self)
+                        ? isShuttingDown()
+                        : broker.state().restart() == MemberState.Restart.IMMINENT)
+                .map(broker -> broker.id().brokerId())
+                .collect(Collectors.toSet()));
         Optional<LiveBroker> host = rules.controllers(seen).stream().findFirst();
         services.proxy.setController(
                 host.flatMap(broker -> {
