@@ -134,9 +134,12 @@ final class NodeWiring {
                 clocks::latestMillis);
         resources.metrics.registerCompaction(compaction);
         startDiskMonitors();
-// On a full disk, followers drop records and never acknowledge them. Those records would fill a window, and
-// block the entries that may use the disk's reserve.
-resources.listeners.peers().announceWindows(() -> diskReport.space().followersAcceptRecords() ? caches.unflushedBytesMax() : 0);
+        // On a full disk, followers drop records and never acknowledge them. Those records would fill a window, and
+        // block the entries that may use the disk's reserve.
+        resources
+                .listeners
+                .peers()
+                .announceWindows(() -> diskReport.space().followersAcceptRecords() ? caches.unflushedBytesMax() : 0);
         this.leaderDirectory = context.spawn(LeaderDirectory.create(settings.brokerId(), leaders), "leader-directory");
         LeaderDirectory.connect(leaderDirectory, PeerMessaging.of(system));
         this.replicas = new LocalReplicaHost(

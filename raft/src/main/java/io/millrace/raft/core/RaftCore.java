@@ -1,8 +1,8 @@
 package io.millrace.raft.core;
 
-import io.millrace.raft.leader.ReplicationFlow;
 import io.millrace.raft.leader.LeaderState;
 import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.leader.ReplicationFlow;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.CommandResult;
@@ -470,12 +470,12 @@ public final class RaftCore {
     }
 
     /** See {@link LeaderState#flowTo}. Only a leader that is not quiesced has a flow. */
-public ReplicationFlow flowTo(NodeId member) {
-LeaderState leadership = state.leadership();
-return leadership == null || isQuiesced() ? ReplicationFlow.NONE : leadership.flowTo(member, state.nowMillis());
-}
+    public ReplicationFlow flowTo(NodeId member) {
+        LeaderState leadership = state.leadership();
+        return leadership == null || isQuiesced() ? ReplicationFlow.NONE : leadership.flowTo(member, state.nowMillis());
+    }
 
-/** See {@link LeaderState#forEachVoter}. Does nothing on a member that is not the leader. */
+    /** See {@link LeaderState#forEachVoter}. Does nothing on a member that is not the leader. */
     public void forEachVoter(ObjLongConsumer<NodeId> action) {
         LeaderState leadership = state.leadership();
         if (leadership != null) {

@@ -1,16 +1,16 @@
 package io.millrace.raft.core;
 
-import io.millrace.raft.message.Message.Superseded;
-import java.util.Random;
 import io.millrace.raft.leader.LeaderState;
 import io.millrace.raft.leader.Progress;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message.RebuildRequest;
+import io.millrace.raft.message.Message.Superseded;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.Role;
 import java.util.Optional;
+import java.util.Random;
 
 /**
  * The protocol that rebuilds a member whose disk is damaged or lost (decision 008).

@@ -269,13 +269,14 @@ public final class LeaderState {
     }
 
     /** Returns the replication to a member, or {@link ReplicationFlow#NONE} if it is silent or not a member. */
-public ReplicationFlow flowTo(NodeId peer, long nowMillis) {
-Progress progress = peers.get(peer);
-return progress == null || progress.isSilent(nowMillis, settings) ? ReplicationFlow.NONE
-: new ReplicationFlow(progress.nextIndex(), progress.inflightBytes(), needsSnapshot(progress));
-}
+    public ReplicationFlow flowTo(NodeId peer, long nowMillis) {
+        Progress progress = peers.get(peer);
+        return progress == null || progress.isSilent(nowMillis, settings)
+                ? ReplicationFlow.NONE
+                : new ReplicationFlow(progress.nextIndex(), progress.inflightBytes(), needsSnapshot(progress));
+    }
 
-private boolean needsSnapshot(Progress progress) {
+    private boolean needsSnapshot(Progress progress) {
         return progress.nextIndex() <= log.start().index();
     }
 

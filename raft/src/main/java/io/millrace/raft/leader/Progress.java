@@ -1,9 +1,8 @@
 package io.millrace.raft.leader;
 
-import org.jspecify.annotations.Nullable;
 import io.millrace.raft.membership.Membership;
-import io.millrace.raft.model.NodeId;
 import io.millrace.raft.message.HardState;
+import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import java.util.ArrayDeque;
 import java.util.OptionalLong;
@@ -25,8 +24,8 @@ public final class Progress {
     private boolean probing = true;
     private boolean probeInFlight;
     private boolean reading;
-/** Whether the follower has rejected a request, and has thereby named the position at which to continue. */
-private boolean hasRejected;
+    /** Whether the follower has rejected a request, and has thereby named the position at which to continue. */
+    private boolean hasRejected;
 
     /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */
     private long snapshotBytes;
@@ -49,9 +48,9 @@ private boolean hasRejected;
 
     private long lastResponseMillis = NEVER_MILLIS;
     /** When the first message after the last response was sent. Quiescence does not reset it. */
-private long unansweredSinceMillis = NOT_WAITING_MILLIS;
+    private long unansweredSinceMillis = NOT_WAITING_MILLIS;
 
-private long lastSentMillis = NEVER_MILLIS;
+    private long lastSentMillis = NEVER_MILLIS;
     private long lastHeartbeatMillis = NEVER_MILLIS;
     /** The time since which a commit index update has been waiting to be sent. */
     private long commitPendingSinceMillis = NOT_WAITING_MILLIS;
@@ -172,13 +171,13 @@ private long lastSentMillis = NEVER_MILLIS;
     public void onResponse(long nowMillis) {
         lastActiveMillis = nowMillis;
         lastResponseMillis = nowMillis;
-unansweredSinceMillis = NOT_WAITING_MILLIS;
-}
+        unansweredSinceMillis = NOT_WAITING_MILLIS;
+    }
 
-/** Returns whether the follower has left all messages unanswered for a whole election timeout. */
-boolean isSilent(long nowMillis, RaftSettings settings) {
-return nowMillis - unansweredSinceMillis > settings.electionTimeoutMillisMax();
-}
+    /** Returns whether the follower has left all messages unanswered for a whole election timeout. */
+    boolean isSilent(long nowMillis, RaftSettings settings) {
+        return nowMillis - unansweredSinceMillis > settings.electionTimeoutMillisMax();
+    }
 
     /** Restarts the wait for a response after quiescence, during which none was expected. */
     void resetActivityTimeout(long nowMillis) {
@@ -207,7 +206,7 @@ return nowMillis - unansweredSinceMillis > settings.electionTimeoutMillisMax();
     /** Records that entries or a heartbeat were sent. Both carry the commit index. */
     public void onMessageSent(long nowMillis) {
         lastSentMillis = nowMillis;
-unansweredSinceMillis = Math.min(unansweredSinceMillis, nowMillis);
+        unansweredSinceMillis = Math.min(unansweredSinceMillis, nowMillis);
         commitPendingSinceMillis = NOT_WAITING_MILLIS;
     }
 
@@ -258,9 +257,9 @@ unansweredSinceMillis = Math.min(unansweredSinceMillis, nowMillis);
             probeInFlight = true;
         } else {
             nextIndex = lastIndex + 1;
-}
-if (!probing || hasRejected) {
-inflight.add(new Inflight(lastIndex, sizeBytes));
+        }
+        if (!probing || hasRejected) {
+            inflight.add(new Inflight(lastIndex, sizeBytes));
             inflightBytes += sizeBytes;
         }
     }
@@ -270,11 +269,11 @@ inflight.add(new Inflight(lastIndex, sizeBytes));
         staleRejections = 0;
         matchIndex = Math.max(matchIndex, newMatchIndex);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
-if (probing && !inflight.isEmpty()) {
-// A follower with a slow disk accepts the next heartbeat before the entries of the probe, which must not be
-// sent twice. If they were lost instead, the follower rejects the next message.
-nextIndex = Math.max(nextIndex, inflight.peekLast().lastIndex() + 1);
-}
+        if (probing && !inflight.isEmpty()) {
+            // A follower with a slow disk accepts the next heartbeat before the entries of the probe, which must not be
+            // sent twice. If they were lost instead, the follower rejects the next message.
+            nextIndex = Math.max(nextIndex, inflight.peekLast().lastIndex() + 1);
+        }
         probing = false;
         probeInFlight = false;
         while (!inflight.isEmpty() && inflight.peekFirst().lastIndex() <= matchIndex) {
@@ -301,7 +300,7 @@ nextIndex = Math.max(nextIndex, inflight.peekLast().lastIndex() + 1);
             staleRejections = 0;
         }
         nextIndex = Math.max(matchIndex + 1, Math.min(nextIndex, retryFrom));
-hasRejected = true;
+        hasRejected = true;
         probing = true;
         probeInFlight = false;
         inflight.clear();

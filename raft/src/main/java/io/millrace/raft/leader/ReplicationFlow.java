@@ -7,6 +7,6 @@ package io.millrace.raft.leader;
  * @param inflightBytes the size of the entries that the follower has neither acknowledged nor rejected
  */
 public record ReplicationFlow(long nextIndex, long inflightBytes, boolean needsSnapshot) {
-/** Nothing is to be sent, and no acknowledgement is expected. */
-public static final ReplicationFlow NONE = new ReplicationFlow(0, 0, false);
+    /** Nothing is to be sent, and no acknowledgement is expected. */
+    public static final ReplicationFlow NONE = new ReplicationFlow(0, 0, false);
 }

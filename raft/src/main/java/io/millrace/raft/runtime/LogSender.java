@@ -1,13 +1,10 @@
 package io.millrace.raft.runtime;
 
 import akka.actor.typed.ActorRef;
-import java.util.HashMap;
-import java.util.Map;
-import io.millrace.raft.transport.SendWindow;
-import io.millrace.raft.leader.ReplicationFlow;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.raft.core.RaftCore;
+import io.millrace.raft.leader.ReplicationFlow;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.cache.CachedLog;
 import io.millrace.raft.message.Input;
@@ -16,8 +13,11 @@ import io.millrace.raft.message.Output;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.snapshot.SnapshotChunk;
+import io.millrace.raft.transport.SendWindow;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -52,34 +52,36 @@ final class LogSender {
 
     private record WindowOpened(NodeId to) implements Event {}
 
-/** The flow control for one follower. */
-private static final class Follower {
-final SendWindow.Account account;
+    /** The flow control for one follower. */
+    private static final class Follower {
+        final SendWindow.Account account;
 
-/** The send that waits for the window. */
-@Nullable Event waiting;
+        /** The send that waits for the window. */
+        @Nullable Event waiting;
 
-/** The last snapshot chunk that was sent, until it counts as lost. */
-Output.@Nullable SendSnapshot chunk;
+        /** The last snapshot chunk that was sent, until it counts as lost. */
+        Output.@Nullable SendSnapshot chunk;
 
-long chunkSentMillis;
-int lastMessageBytes;
+        long chunkSentMillis;
+        int lastMessageBytes;
 
-Follower(SendWindow.Account account) { this.account = account; }
+        Follower(SendWindow.Account account) {
+            this.account = account;
+        }
 
-void onSent(int sizeBytes) {
-account.onSent(sizeBytes);
-lastMessageBytes = sizeBytes;
-}
-}
+        void onSent(int sizeBytes) {
+            account.onSent(sizeBytes);
+            lastMessageBytes = sizeBytes;
+        }
+    }
 
-/**
- * The election timeouts after which a snapshot chunk counts as lost. The core asks for it again after each heartbeat,
- * but a chunk that waits for a slow disk is far more likely than a lost one.
- */
-private static final int CHUNK_ELECTION_TIMEOUTS = 10;
+    /**
+     * The election timeouts after which a snapshot chunk counts as lost. The core asks for it again after each heartbeat,
+     * but a chunk that waits for a slow disk is far more likely than a lost one.
+     */
+    private static final int CHUNK_ELECTION_TIMEOUTS = 10;
 
-private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
     private final ActorContext<RaftCommand> actor;
     private final TimerScheduler<RaftCommand> timers;
@@ -90,7 +92,7 @@ private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
     private final SnapshotSender snapshots;
     private final Consumer<Message> peers;
     private final CatchUpThrottle throttle;
-private final Map<NodeId, Follower> followers = new HashMap<>();
+    private final Map<NodeId, Follower> followers = new HashMap<>();
 
     LogSender(
             ActorContext<RaftCommand> actor,
@@ -118,60 +120,67 @@ private final Map<NodeId, Follower> followers = new HashMap<>();
     }
 
     /** Returns acknowledged bytes to the windows, and releases the delayed sends of members that have caught up. */
-void afterStep() {
-throttle.releaseCaughtUp();
-followers.forEach(this::updateWindow);
-}
+    void afterStep() {
+        throttle.releaseCaughtUp();
+        followers.forEach(this::updateWindow);
+    }
 
-private void updateWindow(NodeId member, Follower follower) {
-ReplicationFlow flow = core.flowTo(member);
-if (follower.chunk != null && (!flow.needsSnapshot() || context.monotonicMillis().getAsLong() - follower.chunkSentMillis > CHUNK_ELECTION_TIMEOUTS * context.raft().electionTimeoutMillisMin())) {
-follower.chunk = null;
-}
-follower.account.setInflight(flow.inflightBytes() + (follower.chunk == null ? 0 : follower.lastMessageBytes));
-}
+    private void updateWindow(NodeId member, Follower follower) {
+        ReplicationFlow flow = core.flowTo(member);
+        if (follower.chunk != null
+                && (!flow.needsSnapshot()
+                        || context.monotonicMillis().getAsLong() - follower.chunkSentMillis
+                                > CHUNK_ELECTION_TIMEOUTS * context.raft().electionTimeoutMillisMin())) {
+            follower.chunk = null;
+        }
+        follower.account.setInflight(flow.inflightBytes() + (follower.chunk == null ? 0 : follower.lastMessageBytes));
+    }
 
-void stop() {
-followers.values().forEach(follower -> follower.account.close());
-}
+    void stop() {
+        followers.values().forEach(follower -> follower.account.close());
+    }
 
-private Follower follower(NodeId member) {
-return followers.computeIfAbsent(member, to -> {
-// The metadata group must not wait behind records, so it has a window of its own, without a limit.
-SendWindow window = group.id().isMetadata() ? new SendWindow() : context.connections().sendWindow(to.value());
-ActorRef<RaftCommand> self = actor.getSelf();
-return new Follower(window.newAccount(() -> self.tell(new WindowOpened(to))));
-});
-}
+    private Follower follower(NodeId member) {
+        return followers.computeIfAbsent(member, to -> {
+            // The metadata group must not wait behind records, so it has a window of its own, without a limit.
+            SendWindow window = group.id().isMetadata()
+                    ? new SendWindow()
+                    : context.connections().sendWindow(to.value());
+            ActorRef<RaftCommand> self = actor.getSelf();
+            return new Follower(window.newAccount(() -> self.tell(new WindowOpened(to))));
+        });
+    }
 
-/** Sends entries. Returns the result if they were sent from the cache; otherwise the result follows in an event. */
+    /** Sends entries. Returns the result if they were sent from the cache; otherwise the result follows in an event. */
     Optional<Input> send(Output.Replicate request) {
-        if (!isNeeded(request)) { return Optional.of(nothingSent(request)); }
-boolean isRecent = log.isCached(request.firstIndex());
+        if (!isNeeded(request)) {
+            return Optional.of(nothingSent(request));
+        }
+        boolean isRecent = log.isCached(request.firstIndex());
         return throttle.mustWait(request.to(), isRecent, new SendEntries(request))
                 ? Optional.empty()
                 : sendWithinWindow(request);
     }
 
     /** Sends a snapshot chunk. Returns the result if there is nothing to send; otherwise it follows in an event. */
-Optional<Input> send(Output.SendSnapshot request) {
-Follower follower = follower(request.to());
-if (request.equals(follower.chunk) || !core.flowTo(request.to()).needsSnapshot()) {
-return Optional.of(new Input.SnapshotSent(request.to(), request.term(), false));
-}
-follower.chunk = null;
-if (!throttle.mustWait(request.to(), false, new SendSnapshotChunk(request))) {
-sendWithinWindow(request);
-}
-return Optional.empty();
-}
+    Optional<Input> send(Output.SendSnapshot request) {
+        Follower follower = follower(request.to());
+        if (request.equals(follower.chunk) || !core.flowTo(request.to()).needsSnapshot()) {
+            return Optional.of(new Input.SnapshotSent(request.to(), request.term(), false));
+        }
+        follower.chunk = null;
+        if (!throttle.mustWait(request.to(), false, new SendSnapshotChunk(request))) {
+            sendWithinWindow(request);
+        }
+        return Optional.empty();
+    }
 
-/** Returns false if the follower is silent, or has asked for other entries while the request was waiting. */
-private boolean isNeeded(Output.Replicate request) {
-return core.isLeaderIn(request.term()) && core.flowTo(request.to()).nextIndex() == request.firstIndex();
-}
+    /** Returns false if the follower is silent, or has asked for other entries while the request was waiting. */
+    private boolean isNeeded(Output.Replicate request) {
+        return core.isLeaderIn(request.term()) && core.flowTo(request.to()).nextIndex() == request.firstIndex();
+    }
 
-Optional<Input> on(Event event) {
+    Optional<Input> on(Event event) {
         if (event instanceof EntriesRead read) {
             return Optional.of(onEntriesRead(read));
         } else if (event instanceof SnapshotRead read) {
@@ -183,65 +192,67 @@ Optional<Input> on(Event event) {
                 && throttle.mayProceed(delayed.request().to(), delayed)) {
             sendWithinWindow(delayed.request());
         } else if (event instanceof WindowOpened opened) {
-return onWindowOpened(follower(opened.to()));
-} else if (event instanceof CheckSnapshot) {
+            return onWindowOpened(follower(opened.to()));
+        } else if (event instanceof CheckSnapshot) {
             closeSnapshotIfUnused();
         }
         return Optional.empty();
     }
 
     /** The size of cached entries is known. A read from the disk starts only when it has space for a full message. */
-private Optional<Input> sendWithinWindow(Output.Replicate request) {
-Follower follower = follower(request.to());
-CompletableFuture<List<Entry>> cached = log.isCached(request.firstIndex()) ? read(request) : null;
-int sizeBytes = cached != null && hasSucceeded(cached) ? sizeOf(cached.join())
-: Math.max(request.maxBytes(), follower.lastMessageBytes);
-if (!follower.account.reserve(sizeBytes)) {
-follower.waiting = new SendEntries(request);
-return Optional.empty();
-}
-follower.waiting = null;
-return sendWhenRead(request, cached == null ? read(request) : cached);
-}
+    private Optional<Input> sendWithinWindow(Output.Replicate request) {
+        Follower follower = follower(request.to());
+        CompletableFuture<List<Entry>> cached = log.isCached(request.firstIndex()) ? read(request) : null;
+        int sizeBytes = cached != null && hasSucceeded(cached)
+                ? sizeOf(cached.join())
+                : Math.max(request.maxBytes(), follower.lastMessageBytes);
+        if (!follower.account.reserve(sizeBytes)) {
+            follower.waiting = new SendEntries(request);
+            return Optional.empty();
+        }
+        follower.waiting = null;
+        return sendWhenRead(request, cached == null ? read(request) : cached);
+    }
 
-private void sendWithinWindow(Output.SendSnapshot request) {
-Follower follower = follower(request.to());
-follower.waiting = null;
-if (follower.account.reserve(context.raft().appendBytesMax())) {
-readAndSend(request);
-} else {
-follower.waiting = new SendSnapshotChunk(request);
-}
-}
+    private void sendWithinWindow(Output.SendSnapshot request) {
+        Follower follower = follower(request.to());
+        follower.waiting = null;
+        if (follower.account.reserve(context.raft().appendBytesMax())) {
+            readAndSend(request);
+        } else {
+            follower.waiting = new SendSnapshotChunk(request);
+        }
+    }
 
-private Optional<Input> onWindowOpened(Follower follower) {
-if (follower.account.isWaiting()) {
-return Optional.empty(); // The notice was for a send of an earlier term.
-}
-Event waiting = follower.waiting;
-follower.waiting = null;
-if (waiting instanceof SendEntries entries) {
-Output.Replicate request = entries.request();
-return isNeeded(request) ? sendWhenRead(request, read(request)) : Optional.of(send(request, List.of()));
-} else if (waiting instanceof SendSnapshotChunk chunk) {
-readAndSend(chunk.request());
-}
-return Optional.empty();
-}
+    private Optional<Input> onWindowOpened(Follower follower) {
+        if (follower.account.isWaiting()) {
+            return Optional.empty(); // The notice was for a send of an earlier term.
+        }
+        Event waiting = follower.waiting;
+        follower.waiting = null;
+        if (waiting instanceof SendEntries entries) {
+            Output.Replicate request = entries.request();
+            return isNeeded(request) ? sendWhenRead(request, read(request)) : Optional.of(send(request, List.of()));
+        } else if (waiting instanceof SendSnapshotChunk chunk) {
+            readAndSend(chunk.request());
+        }
+        return Optional.empty();
+    }
 
-private CompletableFuture<List<Entry>> read(Output.Replicate request) {
-return log.read(request.firstIndex(), request.lastIndex(), request.maxBytes()).toCompletableFuture();
-}
+    private CompletableFuture<List<Entry>> read(Output.Replicate request) {
+        return log.read(request.firstIndex(), request.lastIndex(), request.maxBytes())
+                .toCompletableFuture();
+    }
 
-private static boolean hasSucceeded(CompletableFuture<?> read) {
-return read.isDone() && !read.isCompletedExceptionally();
-}
+    private static boolean hasSucceeded(CompletableFuture<?> read) {
+        return read.isDone() && !read.isCompletedExceptionally();
+    }
 
-private Optional<Input> sendWhenRead(Output.Replicate request, CompletableFuture<List<Entry>> entries) {
-if (hasSucceeded(entries)) {
-return Optional.of(send(request, entries.join()));
-}
-actor.pipeToSelf(
+    private Optional<Input> sendWhenRead(Output.Replicate request, CompletableFuture<List<Entry>> entries) {
+        if (hasSucceeded(entries)) {
+            return Optional.of(send(request, entries.join()));
+        }
+        actor.pipeToSelf(
                 entries, (read, failure) -> new EntriesRead(request, read == null ? List.of() : read, failure));
         return Optional.empty();
     }
@@ -281,12 +292,12 @@ actor.pipeToSelf(
             Message.InstallSnapshot message = core.installSnapshot(request, snapshot);
             sizeBytes = message.chunk().sizeBytes();
             peers.accept(message);
-context.metrics().replicated(sizeBytes);
-}
-Follower follower = follower(request.to());
-follower.onSent(sizeBytes);
-follower.chunk = sizeBytes > 0 ? request : null;
-follower.chunkSentMillis = context.monotonicMillis().getAsLong();
+            context.metrics().replicated(sizeBytes);
+        }
+        Follower follower = follower(request.to());
+        follower.onSent(sizeBytes);
+        follower.chunk = sizeBytes > 0 ? request : null;
+        follower.chunkSentMillis = context.monotonicMillis().getAsLong();
         throttle.onSent(request.to(), sizeBytes);
         reportCorruption(read.failure());
         closeSnapshotIfUnused();
@@ -300,14 +311,14 @@ follower.chunkSentMillis = context.monotonicMillis().getAsLong();
 
     private Input send(Output.Replicate request, List<Entry> entries) {
         if (entries.isEmpty() || !isNeeded(request)) {
-throttle.onSent(request.to(), 0);
-follower(request.to()).onSent(0);
-return nothingSent(request);
-}
-peers.accept(core.appendRequest(request, entries));
-int sizeBytes = sizeOf(entries);
-follower(request.to()).onSent(sizeBytes);
-context.metrics().replicated(sizeBytes);
+            throttle.onSent(request.to(), 0);
+            follower(request.to()).onSent(0);
+            return nothingSent(request);
+        }
+        peers.accept(core.appendRequest(request, entries));
+        int sizeBytes = sizeOf(entries);
+        follower(request.to()).onSent(sizeBytes);
+        context.metrics().replicated(sizeBytes);
         throttle.onSent(request.to(), sizeBytes);
         return new Input.Sent(
                 request.to(),
@@ -317,13 +328,15 @@ context.metrics().replicated(sizeBytes);
                 sizeBytes);
     }
 
-private static Input nothingSent(Output.Replicate request) {
-return new Input.Sent(request.to(), request.term(), request.firstIndex(), request.firstIndex() - 1, 0);
-}
+    private static Input nothingSent(Output.Replicate request) {
+        return new Input.Sent(request.to(), request.term(), request.firstIndex(), request.firstIndex() - 1, 0);
+    }
 
-private static int sizeOf(List<Entry> entries) {
-int sizeBytes = 0;
-for (Entry entry : entries) { sizeBytes += entry.payload().sizeBytes(); }
-return sizeBytes;
-}
+    private static int sizeOf(List<Entry> entries) {
+        int sizeBytes = 0;
+        for (Entry entry : entries) {
+            sizeBytes += entry.payload().sizeBytes();
+        }
+        return sizeBytes;
+    }
 }

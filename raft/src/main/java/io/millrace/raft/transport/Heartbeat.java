@@ -18,10 +18,17 @@ import org.jspecify.annotations.Nullable;
  * @param offers the sender's routes to the brokers to which the receiver has no working link
  * @param vitals at the end of the frame, which release 2.0.0 ignores
  * @param dataConnectionsMax the number of data connections that the sender accepts from one broker; 0 for release 2.0.0
- * @param windowBytes the limit for the receiver's {@link SendWindow} to the sender; 0 for none, as before release 2.2.0
+ * @param windowBytes the limit for the receiver's {@link SendWindow} to the sender, which is sent in KiB; 0 for none,
+ *     as before release 2.2.0
  */
 record Heartbeat(
-        long bootId, Payload state, Set<Integer> direct, List<Offer> offers, Vitals vitals, int dataConnectionsMax, int windowBytes) {
+        long bootId,
+        Payload state,
+        Set<Integer> direct,
+        List<Offer> offers,
+        Vitals vitals,
+        int dataConnectionsMax,
+        int windowBytes) {
     static final int BYTES_MAX = 1 << 20;
 
     /** Replaces the size of {@code direct} if the set is that of the previous heartbeat on the connection. */
@@ -58,7 +65,7 @@ record Heartbeat(
                 .mapToInt(offer -> 20 + offer.peer.sizeBound() + offer.state.sizeBytes())
                 .sum();
         ByteBuffer frame = ByteBuffer.allocate(
-                29 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
+                27 + vitals.sizeBound() + state.sizeBytes() + Integer.BYTES * listed.size() + offerBytes);
         LengthPrefixed.putPayload(frame.putInt(0).putLong(bootId), state);
         frame.putInt(unchanged ? UNCHANGED : listed.size());
         listed.forEach(frame::putInt);
@@ -69,7 +76,8 @@ record Heartbeat(
             frame.putInt(offer.relays).putLong(offer.epoch).putInt(offer.silenceMillis);
         }
         vitals.write(frame);
-        frame.put((byte) dataConnectionsMax).putInt(windowBytes);
+        frame.put((byte) dataConnectionsMax)
+                .putChar((char) Math.min(Character.MAX_VALUE, (windowBytes + 1_023L) / 1_024));
         return frame.putInt(0, frame.position() - Integer.BYTES).flip();
     }
 
@@ -91,8 +99,8 @@ record Heartbeat(
             }
             Vitals vitals = frame.hasRemaining() ? Vitals.read(frame) : Vitals.UNKNOWN;
             int dataConnectionsMax = frame.hasRemaining() ? Byte.toUnsignedInt(frame.get()) : 0;
-            int windowBytes = frame.hasRemaining() ? frame.getInt() : 0;
-return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax, windowBytes);
+            int windowBytes = frame.hasRemaining() ? frame.getChar() * 1_024 : 0;
+            return new Heartbeat(bootId, state, direct, offers, vitals, dataConnectionsMax, windowBytes);
         } catch (BufferUnderflowException e) {
             throw new IllegalArgumentException("Truncated heartbeat", e);
         }

@@ -100,9 +100,11 @@ final class OutboundLink {
     }
 
     /** Returns whether the broker has ever responded on this link. */
-synchronized boolean wasAnswered() { return heartbeat != null; }
+    synchronized boolean wasAnswered() {
+        return heartbeat != null;
+    }
 
-synchronized boolean leadsToOtherRunThan(PeerId peer) {
+    synchronized boolean leadsToOtherRunThan(PeerId peer) {
         return heartbeat != null && heartbeat.bootId() != peer.bootId();
     }
 

@@ -1,8 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.stream.Collectors;
-import java.util.Set;
-import java.util.function.LongSupplier;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RateLimitedLog;
 import io.millrace.common.net.ReceiveMemoryPool;
@@ -30,6 +27,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -38,7 +36,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
@@ -115,7 +115,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         final InetSocketAddress address;
         volatile @Nullable OutboundLink link;
         volatile long knownMillis;
-volatile boolean refuses;
+        volatile boolean refuses;
         long nextAttemptMillis;
         boolean resolving;
 
@@ -164,7 +164,7 @@ volatile boolean refuses;
             Executors.newCachedThreadPool(new DefaultThreadFactory("replication-dns", true));
 
     private volatile LongSupplier entryMemoryBytes = () -> 0;
-private long ticks;
+    private long ticks;
 
     /**
      * Binds the listener and starts the event loops.
@@ -243,16 +243,20 @@ private long ticks;
     }
 
     /**
- * Makes the other brokers limit their {@link SendWindow}s to this one.
- *
- * @param memoryBytes supplies the memory for received entries that are not on disk yet, or 0 to announce no limit
- */
-public void announceWindows(LongSupplier memoryBytes) { entryMemoryBytes = memoryBytes; }
+     * Makes the other brokers limit their {@link SendWindow}s to this one.
+     *
+     * @param memoryBytes supplies the memory for received entries that are not on disk yet, or 0 to announce no limit
+     */
+    public void announceWindows(LongSupplier memoryBytes) {
+        entryMemoryBytes = memoryBytes;
+    }
 
-@Override
-public SendWindow sendWindow(int brokerId) { return monitor.sendWindow(brokerId); }
+    @Override
+    public SendWindow sendWindow(int brokerId) {
+        return monitor.sendWindow(brokerId);
+    }
 
-/** Returns the vitals of the brokers to which this one has a working link, by broker id. They may have no route. */
+    /** Returns the vitals of the brokers to which this one has a working link, by broker id. They may have no route. */
     public Map<Integer, Vitals> vitals() {
         Map<Integer, Vitals> byId = new TreeMap<>();
         monitor.linkedPeers().forEach((peer, vitals) -> byId.put(peer.brokerId(), vitals));
@@ -284,14 +288,17 @@ public SendWindow sendWindow(int brokerId) { return monitor.sendWindow(brokerId)
     }
 
     /**
- * Returns the brokers for which the last connection attempt failed without a timeout, so that their process is
- * probably gone. The operating system still accepts connections for a paused process.
- */
-public Set<Integer> refusingBrokers() {
-return peers.entrySet().stream().filter(peer -> peer.getValue().refuses).map(Map.Entry::getKey).collect(Collectors.toSet());
-}
+     * Returns the brokers for which the last connection attempt failed without a timeout, so that their process is
+     * probably gone. The operating system still accepts connections for a paused process.
+     */
+    public Set<Integer> refusingBrokers() {
+        return peers.entrySet().stream()
+                .filter(peer -> peer.getValue().refuses)
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toSet());
+    }
 
-/** Returns the number of brokers to which this one has a working link. */
+    /** Returns the number of brokers to which this one has a working link. */
     public int count() {
         return (int) routes().values().stream().filter(PeerRoute::isDirect).count();
     }
@@ -450,7 +457,7 @@ return peers.entrySet().stream().filter(peer -> peer.getValue().refuses).map(Map
             }
             peers.forEach(this::checkConnection);
             monitor.onTick(peers.keySet());
-monitor.setEntryMemory(entryMemoryBytes.getAsLong());
+            monitor.setEntryMemory(entryMemoryBytes.getAsLong());
         } catch (RuntimeException e) { // An exception would cancel the periodic task.
             LOG.warn("Cannot check the peer connections", e);
         }
@@ -459,10 +466,10 @@ monitor.setEntryMemory(entryMemoryBytes.getAsLong());
     private void checkConnection(int brokerId, Peer peer) {
         long now = monitor.nowMillis();
         OutboundLink link = peer.link;
-if (link != null) {
-peer.refuses = !link.wasAnswered() && (peer.refuses || !link.isOpen());
-}
-if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
+        if (link != null) {
+            peer.refuses = !link.wasAnswered() && (peer.refuses || !link.isOpen());
+        }
+        if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
             peer.disconnect();
             listener.disconnect(brokerId);
         } else if (link == null || !link.isOpen()) {
@@ -471,8 +478,8 @@ if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)
         } else if (now - link.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS
                 || link.dataSilenceMillis() > settings.timeout().toMillis()) {
             link.close();
-peer.link = null; // A timeout is not a refusal.
-peer.refuses = false;
+            peer.link = null; // A timeout is not a refusal.
+            peer.refuses = false;
         } else {
             link.onTick(ticks % TICKS_PER_PING == 0, ticks % TICKS_PER_DATA_PING == 0);
         }

@@ -99,7 +99,7 @@ final class PeerLiveness {
     private Map<Integer, Chosen> chosen = new TreeMap<>();
     private long lastEpoch;
     private Vitals vitals = Vitals.UNKNOWN;
-private int windowBytes;
+    private int windowBytes;
 
     /** The brokers whose link worked at the last update. The instance is replaced only if that changes. */
     private Set<Integer> direct = Set.of();
@@ -158,9 +158,11 @@ private int windowBytes;
     }
 
     /** Sets {@link Heartbeat#windowBytes} for the next heartbeats. */
-void setWindowBytes(int bytes) { windowBytes = bytes; }
+    void setWindowBytes(int bytes) {
+        windowBytes = bytes;
+    }
 
-void setVitals(Vitals own) {
+    void setVitals(Vitals own) {
         needsUpdate |= own.isWithdrawn() != vitals.isWithdrawn();
         vitals = own;
     }
@@ -380,7 +382,8 @@ void setVitals(Vitals own) {
                 wanted.remove(); // The update that finds the route working again has the map rebuilt.
             }
         }
-        return new Heartbeat(self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX, windowBytes);
+        return new Heartbeat(
+                self.bootId(), state, direct, offers, vitals, PeerListener.DATA_CONNECTIONS_MAX, windowBytes);
     }
 
     private Map<Integer, Long> wantedBy(int brokerId, long nowMillis) {

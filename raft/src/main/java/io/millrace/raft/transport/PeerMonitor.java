@@ -1,6 +1,5 @@
 package io.millrace.raft.transport;
 
-import java.util.concurrent.ConcurrentHashMap;
 import io.millrace.common.net.EventLoops;
 import io.millrace.common.net.RunningClock;
 import io.millrace.raft.model.Payload;
@@ -9,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -27,8 +27,8 @@ final class PeerMonitor {
     private final ReceiverRegistry receivers;
     private final List<Consumer<Map<Integer, PeerRoute>>> subscribers = new ArrayList<>();
     private final PeerConnections.Limits limits;
-private final Map<Integer, SendWindow> windows = new ConcurrentHashMap<>();
-private boolean updateScheduled;
+    private final Map<Integer, SendWindow> windows = new ConcurrentHashMap<>();
+    private boolean updateScheduled;
     private volatile Map<Integer, PeerRoute> routes = Map.of();
     private volatile Payload state = Payload.EMPTY;
 
@@ -36,7 +36,7 @@ private boolean updateScheduled;
         this.liveness = new PeerLiveness(settings.self(), settings.timeout().toMillis());
         this.clock = new RunningClock(System::nanoTime, settings.tick().multipliedBy(2));
         this.loop = loop;
-this.limits = settings.limits();
+        this.limits = settings.limits();
         this.receivers = receivers;
     }
 
@@ -56,24 +56,24 @@ this.limits = settings.limits();
     }
 
     SendWindow sendWindow(int brokerId) {
-return windows.computeIfAbsent(brokerId, id -> new SendWindow());
-}
+        return windows.computeIfAbsent(brokerId, id -> new SendWindow());
+    }
 
-/** Divides the memory for received entries among the live brokers. See {@link PeerConnections#announceWindows}. */
-synchronized void setEntryMemory(long bytes) {
-liveness.setWindowBytes(windowFor(sharePerPeer(Math.min(bytes, limits.receiveBytesMax()))));
-}
+    /** Divides the memory for received entries among the live brokers. See {@link PeerConnections#announceWindows}. */
+    synchronized void setEntryMemory(long bytes) {
+        liveness.setWindowBytes(windowFor(sharePerPeer(Math.min(bytes, limits.receiveBytesMax()))));
+    }
 
-private long sharePerPeer(long bytes) {
-return bytes / Math.max(1, routes.size());
-}
+    private long sharePerPeer(long bytes) {
+        return bytes / Math.max(1, routes.size());
+    }
 
-/** Leaves a quarter of the memory for headers, the metadata group and the message that exceeds the window. */
-private static int windowFor(long memoryBytes) {
-return (int) Math.min(Integer.MAX_VALUE, memoryBytes / 4 * 3);
-}
+    /** Leaves a quarter of the memory for headers, the metadata group and the message that exceeds the window. */
+    private static int windowFor(long memoryBytes) {
+        return (int) Math.min(Integer.MAX_VALUE, memoryBytes / 4 * 3);
+    }
 
-synchronized void setVitals(Vitals own) {
+    synchronized void setVitals(Vitals own) {
         liveness.setVitals(own);
         scheduleUpdate();
     }
@@ -103,9 +103,13 @@ synchronized void setVitals(Vitals own) {
 
     synchronized void onHeartbeat(int brokerId, Heartbeat heartbeat) {
         liveness.onHeartbeat(brokerId, heartbeat, clock.millis());
-// On a slow network, the whole window waits in the send queue. Backlogs may use half of the send budget.
-int queuedBytesMax = windowFor(Math.min(limits.queueBytesMax(), sharePerPeer(limits.sendBytesMax() / 2)));
-sendWindow(brokerId).setLimit(heartbeat.windowBytes() > 0 ? Math.min(heartbeat.windowBytes(), queuedBytesMax) : Long.MAX_VALUE);
+        // On a slow network, the whole window waits in the send queue. Backlogs may use half of the send budget.
+        int queuedBytesMax = windowFor(Math.min(limits.queueBytesMax(), sharePerPeer(limits.sendBytesMax() / 2)));
+        sendWindow(brokerId)
+                .setLimit(
+                        heartbeat.windowBytes() > 0
+                                ? Math.min(heartbeat.windowBytes(), queuedBytesMax)
+                                : Long.MAX_VALUE);
         scheduleUpdate();
     }
 
@@ -116,7 +120,7 @@ sendWindow(brokerId).setLimit(heartbeat.windowBytes() > 0 ? Math.min(heartbeat.w
 
     synchronized void onOutboundClosed(int brokerId) {
         liveness.onOutboundClosed(brokerId, clock.millis());
-sendWindow(brokerId).setLimit(Long.MAX_VALUE); // A relayed route would never update the limit.
+        sendWindow(brokerId).setLimit(Long.MAX_VALUE); // A relayed route would never update the limit.
         scheduleUpdate();
     }
 

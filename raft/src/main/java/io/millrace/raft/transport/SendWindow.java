@@ -14,8 +14,9 @@ import java.util.TreeSet;
  */
 public final class SendWindow {
     /** At most one request for each account. */
-    private final TreeSet<Account> waiting = new TreeSet<>(
-            Comparator.<Account>comparingLong(account -> account.finishBytes).thenComparingLong(account -> account.arrival));
+    private final TreeSet<Account> waiting =
+            new TreeSet<>(Comparator.<Account>comparingLong(account -> account.finishBytes)
+                    .thenComparingLong(account -> account.arrival));
 
     private long limitBytes = Long.MAX_VALUE;
     private long usedBytes;

@@ -1,7 +1,5 @@
 package io.millrace.raft.core;
 
-import io.millrace.raft.membership.Configuration;
-import java.util.List;
 import static io.millrace.raft.core.RaftHarness.SELF;
 import static io.millrace.raft.core.RaftHarness.at;
 import static io.millrace.raft.core.RaftHarness.messages;
@@ -12,6 +10,7 @@ import static io.millrace.raft.core.RaftHarness.stableLeader;
 import static io.millrace.raft.core.RaftHarness.voters;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.membership.Membership.MemberType;
 import io.millrace.raft.membership.MembershipChange;
@@ -21,6 +20,7 @@ import io.millrace.raft.message.Message;
 import io.millrace.raft.message.Output;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Role;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.DisplayName;
@@ -176,7 +176,9 @@ class RaftRecoveryTest {
         @Test
         void takesNewIncarnationOnlyIfItsOwnIsSuperseded() {
             RaftHarness harness = restarted(3, new HardState(5, Optional.empty(), 7, false, List.of()), 5);
-            assertThat(harness.receive(new Message.Superseded(node(2), SELF, 5, 6)).hardState()).isEmpty();
+            assertThat(harness.receive(new Message.Superseded(node(2), SELF, 5, 6))
+                            .hardState())
+                    .isEmpty();
 
             Message notice = new Message.Superseded(node(2), SELF, 5, 7);
             HardState rejoining = harness.receive(notice).hardState().orElseThrow();
@@ -281,7 +283,8 @@ class RaftRecoveryTest {
         }
 
         private RaftHarness leaderOfRebuiltVoter() {
-            var promoted = new Configuration(at(1, 1), voters(1, 2, 3).with(node(3), MemberType.VOTER, NEW_INCARNATION));
+            var promoted =
+                    new Configuration(at(1, 1), voters(1, 2, 3).with(node(3), MemberType.VOTER, NEW_INCARNATION));
             RaftHarness harness = restarted(3, new HardState(2, Optional.empty(), 0, false, List.of(promoted)), 1, 2);
             harness.winElection();
             harness.allDurable();

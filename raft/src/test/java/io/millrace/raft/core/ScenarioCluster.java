@@ -1,10 +1,10 @@
 package io.millrace.raft.core;
 
-import io.millrace.raft.model.Entry;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Input;
 import io.millrace.raft.message.Message;
+import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.Invariant;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;

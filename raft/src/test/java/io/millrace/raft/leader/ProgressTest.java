@@ -90,19 +90,19 @@ class ProgressTest {
         assertThat(progress.mayRead(lastIndex, SETTINGS)).isEqualTo(missingFrom <= lastIndex);
     }
 
-@Test
-void probeIsNotRepeatedWhileItWaitsForTheDiskOfTheFollower() {
-Progress progress = new Progress(0, 30, 0);
-progress.onRejected(29, 5);
-progress.onReadStarted();
-progress.onReadFinished(5, 9, 100);
-progress.onHeartbeatSent(100, SETTINGS);
-progress.onAccepted(4);
-assertThat(progress.nextIndex()).isEqualTo(10);
-assertThat(progress.inflightBytes()).isEqualTo(100);
+    @Test
+    void probeIsNotRepeatedWhileItWaitsForTheDiskOfTheFollower() {
+        Progress progress = new Progress(0, 30, 0);
+        progress.onRejected(29, 5);
+        progress.onReadStarted();
+        progress.onReadFinished(5, 9, 100);
+        progress.onHeartbeatSent(100, SETTINGS);
+        progress.onAccepted(4);
+        assertThat(progress.nextIndex()).isEqualTo(10);
+        assertThat(progress.inflightBytes()).isEqualTo(100);
 
-progress.onRejected(9, 5);
-assertThat(progress.nextIndex()).as("the probe was lost after all").isEqualTo(5);
-assertThat(progress.inflightBytes()).isZero();
-}
+        progress.onRejected(9, 5);
+        assertThat(progress.nextIndex()).as("the probe was lost after all").isEqualTo(5);
+        assertThat(progress.inflightBytes()).isZero();
+    }
 }

@@ -103,7 +103,9 @@ class TruncatedFramesTest {
 
     private static List<Long> terms(SimulatedStorage storage) throws IOException {
         try (SegmentedLog log = open(storage, SETTINGS)) {
-            return log.read(1, Long.MAX_VALUE, Integer.MAX_VALUE).stream().map(Entry::term).toList();
+            return log.read(1, Long.MAX_VALUE, Integer.MAX_VALUE).stream()
+                    .map(Entry::term)
+                    .toList();
         }
     }
 }

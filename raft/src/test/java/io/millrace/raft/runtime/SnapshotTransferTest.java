@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -54,6 +55,12 @@ class SnapshotTransferTest {
     private final Map<Integer, TestProbe<RaftEvent>> owners = new ConcurrentHashMap<>();
 
     private final Path directory;
+
+    /** The network loses the first chunk, and any others during this many heartbeats. */
+    private static final int LOSSY_HEARTBEATS = 20;
+
+    private final AtomicInteger lostChunks = new AtomicInteger();
+    private final AtomicInteger heartbeatsAfterLoss = new AtomicInteger();
 
     SnapshotTransferTest(@TempDir Path directory) {
         this.directory = directory;
@@ -78,6 +85,9 @@ class SnapshotTransferTest {
         start(lost);
 
         Snapshot installed = awaitSnapshot(lost);
+        assertThat(lostChunks)
+                .as("a chunk is not repeated after each heartbeat")
+                .hasValueBetween(1, LOSSY_HEARTBEATS / 2);
         RaftStatus status = awaitStatus(
                 lost,
                 now -> now.commitIndex() > ENTRIES
@@ -192,9 +202,19 @@ class SnapshotTransferTest {
         @Override
         public void sendRaftMessage(MemberId to, Message message) {
             ActorRef<RaftCommand> member = members.get(to.brokerId());
-            if (member != null) {
+            if (member != null && !loses(message)) {
                 member.tell(new RaftCommand.Deliver(message));
             }
+        }
+
+        private boolean loses(Message message) {
+            if (message instanceof Message.AppendRejected && lostChunks.get() > 0) {
+                heartbeatsAfterLoss.incrementAndGet();
+            } else if (message instanceof Message.InstallSnapshot && heartbeatsAfterLoss.get() < LOSSY_HEARTBEATS) {
+                lostChunks.incrementAndGet();
+                return true;
+            }
+            return false;
         }
 
         @Override

@@ -53,7 +53,7 @@ public final class ReplicaMeters implements ReplicaMetrics {
         counter(
                 registry,
                 "millrace.replication.sent.bytes",
-                "Bytes of log entries that leaders on this broker have sent to followers.",
+                "Bytes of log entries and snapshots that leaders on this broker have sent to followers.",
                 replicatedBytes);
         counter(
                 registry,

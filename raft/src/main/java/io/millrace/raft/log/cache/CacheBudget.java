@@ -56,10 +56,11 @@ public final class CacheBudget {
             updateSize(other);
         }
         full = sizeBytes > unflushedBytesMax();
-}
+    }
 
-/** Returns the limit for the entries that wait for the disk. */
-public long unflushedBytesMax() { return Math.max(limits.bytes(), UNFLUSHED_BYTES_MIN);
+    /** Returns the limit for the entries that wait for the disk. */
+    public long unflushedBytesMax() {
+        return Math.max(limits.bytes(), UNFLUSHED_BYTES_MIN);
     }
 
     /** Returns whether the entries that wait for the disk exceed the budget. No log should accept more then. */

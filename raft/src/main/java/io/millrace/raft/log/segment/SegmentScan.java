@@ -52,7 +52,8 @@ public final class SegmentScan {
             }
             if (frames.term() < segment.last().term()) {
                 // Terms never fall within a log, so this frame is left over from before a truncation.
-                scan.problem = "a frame of term " + frames.term() + " after term " + segment.last().term();
+                scan.problem = "a frame of term " + frames.term() + " after term "
+                        + segment.last().term();
                 break;
             }
             scan.foundValidFrame = true;

@@ -1,12 +1,12 @@
 package io.millrace.raft.log.segment;
 
-import java.util.Arrays;
 import io.millrace.raft.log.storage.BufferPool;
 import io.millrace.raft.log.storage.ChannelFile;
 import io.millrace.raft.log.storage.StorageFile;
 import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;

@@ -49,15 +49,15 @@ final class MembershipRules {
     private static final long FIRST_START_MILLIS = 15_000;
 
     /**
- * How long a join or a leave waits for an unreachable broker that may only be paused. It cannot be much longer,
- * because a joining broker hosts no replicas, so the partitions that it shares with that broker have no majority.
- */
-private static final long PAUSE_MILLIS = 6_000;
+     * How long a join or a leave waits for an unreachable broker that may only be paused. It cannot be much longer,
+     * because a joining broker hosts no replicas, so the partitions that it shares with that broker have no majority.
+     */
+    private static final long PAUSE_MILLIS = 6_000;
 
-/** The time that a join needs after the member that blocked it has been downed. */
-private static final long UNBLOCKED_JOIN_MILLIS = 3_000;
+    /** The time that a join needs after the member that blocked it has been downed. */
+    private static final long UNBLOCKED_JOIN_MILLIS = 3_000;
 
-/** A member that is silent for this long is downed even if it blocks nothing. */
+    /** A member that is silent for this long is downed even if it blocks nothing. */
     private static final long GONE_MILLIS = 600_000;
 
     /** One run of a broker. */
@@ -86,7 +86,11 @@ private static final long UNBLOCKED_JOIN_MILLIS = 3_000;
      * @param refusing the brokers that refuse connections, and are therefore not just paused
      */
     record Observation(
-            Metadata metadata, List<LiveBroker> live, List<Incarnation> members, Set<Incarnation> quarantined, Set<Integer> refusing) {}
+            Metadata metadata,
+            List<LiveBroker> live,
+            List<Incarnation> members,
+            Set<Incarnation> quarantined,
+            Set<Integer> refusing) {}
 
     /**
      * The output of one step. Each action except the restart is repeated in later plans until it has had its effect.
@@ -130,7 +134,7 @@ private static final long UNBLOCKED_JOIN_MILLIS = 3_000;
 
     private Restart restart = Restart.NONE;
     private boolean stopping;
-private long urgentJoinMillis = URGENT_JOIN_MILLIS;
+    private long urgentJoinMillis = URGENT_JOIN_MILLIS;
     private Set<Long> downedBootIds = Set.of();
     private long nowMillis;
     private MemberDecisions decisions = MemberDecisions.NONE;
@@ -252,16 +256,19 @@ private long urgentJoinMillis = URGENT_JOIN_MILLIS;
 
     /** A sponsor that fails may not have gossiped the join, and the other members then ignore this broker forever. */
     private boolean hasJoinFailed(Observation seen, Phase phase) {
-        boolean sponsorMayReturn = sponsor != null && mayBePaused(seen, sponsor.brokerId) && !downedBootIds.contains(sponsor.bootId);
-boolean sponsorLost = phase == Phase.JOINING && !sponsorMayReturn && upMembers(seen).noneMatch(member -> member.id.equals(sponsor));
+        boolean sponsorMayReturn =
+                sponsor != null && mayBePaused(seen, sponsor.brokerId) && !downedBootIds.contains(sponsor.bootId);
+        boolean sponsorLost = phase == Phase.JOINING
+                && !sponsorMayReturn
+                && upMembers(seen).noneMatch(member -> member.id.equals(sponsor));
         boolean joining = phase == Phase.NOT_JOINED || phase == Phase.JOINING;
         if (!seen.metadata.registered.contains(self.brokerId)) {
             return hasHeld(Condition.JOINING, joining, STUCK_MILLIS + FIRST_START_MILLIS);
         }
         if (joining && mayAnyBePaused(seen)) {
-urgentJoinMillis = PAUSE_MILLIS + UNBLOCKED_JOIN_MILLIS; // The members wait for that broker first.
-}
-boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
+            urgentJoinMillis = PAUSE_MILLIS + UNBLOCKED_JOIN_MILLIS; // The members wait for that broker first.
+        }
+        boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
         if (rejoinPolicy == RejoinPolicy.AFTER_JOINING) {
             // The brokers that restart with this one look like a fault, but a detachment would now be final.
             return hasHeld(
@@ -350,11 +357,12 @@ boolean urgent = !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::
 
     private Optional<MetadataCommand.MemberChange> proposeDowning(Observation seen, List<Incarnation> unreachable) {
         long pausedMillis = downAfterMillis(seen, true);
-long goneMillis = downAfterMillis(seen, false);
+        long goneMillis = downAfterMillis(seen, false);
         List<Long> bootIds = unreachable.stream()
                 .filter(member -> !downedBootIds.contains(member.bootId))
                 .filter(member -> nowMillis - unreachableSinceMillis.getOrDefault(member, nowMillis)
-                        >= replacedAfterMillis(seen, member).orElse(mayBePaused(seen, member.brokerId) ? pausedMillis : goneMillis))
+                        >= replacedAfterMillis(seen, member)
+                                .orElse(mayBePaused(seen, member.brokerId) ? pausedMillis : goneMillis))
                 .map(Incarnation::bootId)
                 .toList();
         return bootIds.isEmpty()
@@ -386,8 +394,9 @@ long goneMillis = downAfterMillis(seen, false);
         return seen.live.stream()
                 .filter(broker -> (belongs(broker) && broker.state.phase() != Phase.UP)
                         || (!hasController && broker.state.needsController()))
-                // A broker that is Up has a request for the controller, and a failover does not wait for a pause to end.
-.mapToLong(broker -> patienceMillis(seen, broker.id, mayBePaused && broker.state.phase() != Phase.UP))
+                // A broker that is Up has a request for the controller, and a failover does not wait for a pause to
+                // end.
+                .mapToLong(broker -> patienceMillis(seen, broker.id, mayBePaused && broker.state.phase() != Phase.UP))
                 .min()
                 .orElse(idleMillis);
     }
@@ -395,7 +404,8 @@ long goneMillis = downAfterMillis(seen, false);
     /** Returns how long a broker waits for a silent one. A first start can starve a small machine of CPU time. */
     private long patienceMillis(Observation seen, Incarnation waiting, boolean toleratesPause) {
         return seen.metadata.registered.contains(waiting.brokerId)
-                ? Math.max(graceMillis, toleratesPause ? PAUSE_MILLIS : 0) : Math.max(graceMillis, FIRST_START_MILLIS);
+                ? Math.max(graceMillis, toleratesPause ? PAUSE_MILLIS : 0)
+                : Math.max(graceMillis, FIRST_START_MILLIS);
     }
 
     /** Avoids the seed of the failed generation, and prefers a broker that has joined nothing yet. */
@@ -405,7 +415,7 @@ long goneMillis = downAfterMillis(seen, false);
                         .anyMatch(broker -> broker.id.bootId == decisions.seedBootId()
                                 && broker.state.generation() != decisions.generation());
         boolean isJoining = generation != MemberState.DETACHED;
-boolean noMember = hasHeld(
+        boolean noMember = hasHeld(
                 Condition.NO_MEMBER,
                 hasMajority && !seedIsStarting && upMembers(seen).findAny().isEmpty(),
                 decisions.generation() == 0 || (areAllAlive(seen) && seen.metadata.registered.contains(self.brokerId))
@@ -447,14 +457,14 @@ boolean noMember = hasHeld(
     }
 
     private boolean mayBePaused(Observation seen, int brokerId) {
-return !liveById.containsKey(brokerId) && !seen.refusing.contains(brokerId);
-}
+        return !liveById.containsKey(brokerId) && !seen.refusing.contains(brokerId);
+    }
 
-private boolean mayAnyBePaused(Observation seen) {
-return absent.stream().anyMatch(brokerId -> mayBePaused(seen, brokerId));
-}
+    private boolean mayAnyBePaused(Observation seen) {
+        return absent.stream().anyMatch(brokerId -> mayBePaused(seen, brokerId));
+    }
 
-private boolean areAllAlive(Observation seen) {
+    private boolean areAllAlive(Observation seen) {
         return liveById.keySet().containsAll(seen.metadata.registered);
     }
 

@@ -228,30 +228,30 @@ class MembershipSimulationTest {
         assertThat(decided.apply(new MetadataCommand.StartGeneration(1, 3))).isEqualTo(decided);
     }
 
-@ParameterizedTest
-@ValueSource(booleans = {false, true})
-void pauseDuringAJoinDetachesNoBroker(boolean allRestart) {
-for (int seed = 0; seed < 100; seed++) {
-Random random = new Random(seed);
-SimulatedMembership world = new SimulatedMembership(3, random);
-world.run(allRestart ? 0 : 10_000);
-int joining = 1 + seed % 3;
-world.restart(joining);
-world.run(100L * random.nextInt(15));
-world.silent.add(1 + (joining + seed % 2) % 3);
-world.run(5_000);
-world.silent.clear();
-world.run(10_000);
-assertThat(world.isOneAkkaCluster()).as("seed %s: %s", seed, world).isTrue();
-}
-}
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void pauseDuringAJoinDetachesNoBroker(boolean allRestart) {
+        for (int seed = 0; seed < 100; seed++) {
+            Random random = new Random(seed);
+            SimulatedMembership world = new SimulatedMembership(3, random);
+            world.run(allRestart ? 0 : 10_000);
+            int joining = 1 + seed % 3;
+            world.restart(joining);
+            world.run(100L * random.nextInt(15));
+            world.silent.add(1 + (joining + seed % 2) % 3);
+            world.run(5_000);
+            world.silent.clear();
+            world.run(10_000);
+            assertThat(world.isOneAkkaCluster()).as("seed %s: %s", seed, world).isTrue();
+        }
+    }
 
-@Test
-void joinDoesNotWaitForACrashedBroker() {
-cluster.silent.add(2);
-cluster.refusing.add(2);
-cluster.restart(3);
-cluster.run(4_000);
-assertThat(cluster.isOneAkkaCluster()).as("%s", cluster).isTrue();
-}
+    @Test
+    void joinDoesNotWaitForACrashedBroker() {
+        cluster.silent.add(2);
+        cluster.refusing.add(2);
+        cluster.restart(3);
+        cluster.run(4_000);
+        assertThat(cluster.isOneAkkaCluster()).as("%s", cluster).isTrue();
+    }
 }

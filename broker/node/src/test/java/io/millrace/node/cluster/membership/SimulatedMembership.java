@@ -112,9 +112,9 @@ final class SimulatedMembership {
     final Set<Integer> silent = new TreeSet<>();
 
     /** The silent brokers that refuse connections. */
-final Set<Integer> refusing = new TreeSet<>();
+    final Set<Integer> refusing = new TreeSet<>();
 
-final Set<Set<Integer>> cutLinks = new HashSet<>();
+    final Set<Set<Integer>> cutLinks = new HashSet<>();
 
     /** The brokers whose peer connections work although Akka's do not. */
     final Set<Integer> blockedClusterPorts = new TreeSet<>();
@@ -303,7 +303,8 @@ final Set<Set<Integer>> cutLinks = new HashSet<>();
                 redundant ? planner : (candidates, absent) -> Set.of());
         MembershipRules.Plan plan = mutation.apply(node.rules.step(
                 node.runningMillis,
-                new MembershipRules.Observation(metadata, List.copyOf(node.live.values()), others, node.quarantined, refusing)));
+                new MembershipRules.Observation(
+                        metadata, List.copyOf(node.live.values()), others, node.quarantined, refusing)));
         node.state = MemberState.decode(stateOf(node).encode());
         node.unreachable = plan.unreachable();
         plan.down().forEach(member -> node.gossip.merge(member, DOWN, Entry::merge));
