@@ -78,7 +78,7 @@ public final class RaftCore {
      *     configuration, which must be the same on all members
      * @param hardState the state that this member last persisted
      * @param terms the indexes and terms of the entries on disk; the core takes ownership of this object
-     * @param random the source of election timeouts, of new incarnations and of request ids that differ between restarts
+     * @param random the source of election timeouts, incarnations, and request ids that differ between restarts
      */
     public RaftCore(
             NodeId self,

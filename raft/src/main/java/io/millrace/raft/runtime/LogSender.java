@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * Reads the entries and snapshots that followers lack from the leader's log and sends them. Sends to catching-up
  * members are throttled. Part of {@link RaftMember}, which feeds the returned inputs to the Raft core.
  *
- * <p>Each message needs space in the {@link SendWindow} of the follower's broker. A silent follower gets only heartbeats
- * and holds no space, so that a replica that has failed or is not open yet does not block the other groups.
+ * <p>Each message needs space in the {@link SendWindow} of the follower's broker. A silent follower gets only
+ * heartbeats and holds no space, so that a replica that has failed or is not open yet does not block other groups.
  */
 final class LogSender {
     /** The continuation of an operation started by this class. */
@@ -76,8 +76,8 @@ final class LogSender {
     }
 
     /**
-     * The election timeouts after which a snapshot chunk counts as lost. The core asks for it again after each heartbeat,
-     * but a chunk that waits for a slow disk is far more likely than a lost one.
+     * The election timeouts after which a snapshot chunk counts as lost. The core asks for it again after each
+     * heartbeat, but a chunk that waits for a slow disk is far more likely than a lost one.
      */
     private static final int CHUNK_ELECTION_TIMEOUTS = 10;
 

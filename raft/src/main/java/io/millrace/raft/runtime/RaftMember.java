@@ -523,8 +523,8 @@ final class RaftMember {
         } else if (recovering && !wasRecovering) {
             actor.getLog()
                     .warn(
-                            "{} runs on an outdated copy of its data; it cannot vote until it has caught up from the other"
-                                    + " replicas",
+                            "{} runs on an outdated copy of its data; it cannot vote until it has caught up from"
+                                    + " the other replicas",
                             group.id());
         }
         wasRecovering = recovering;

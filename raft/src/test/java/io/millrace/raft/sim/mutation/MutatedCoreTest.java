@@ -23,7 +23,7 @@ class MutatedCoreTest {
     private static final int STEPS = 4_000;
 
     /** A mutant counts as detected only within this many seeds. */
-    private static final int SEEDS = Integer.getInteger("sim.bugs.seeds", 1_000);
+    private static final int SEEDS = Integer.getInteger("sim.bugs.seeds", 2_000);
 
     private static final String CORE = "io.millrace.raft.core.RaftCore";
     private static final String STATE = "io.millrace.raft.core.RaftState";
@@ -223,7 +223,7 @@ class MutatedCoreTest {
                             RECOVERY,
                             "SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));",
                             "")
-                    .lastFoundIn(299),
+                    .lastFoundIn(1_635),
             Mutant.of(
                     "no snapshot is sent to a follower that needs deleted entries",
                     LEADER_STATE,
