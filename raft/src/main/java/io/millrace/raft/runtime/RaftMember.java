@@ -508,7 +508,7 @@ final class RaftMember {
             buffer.pause();
             return effects.persist(next).thenRun(persisted -> {
                 buffer.resume();
-                logRecoveryChange(next.recovering());
+                reportRecoveryChange(next.recovering());
                 performSideEffects(out);
             });
         }
@@ -516,8 +516,9 @@ final class RaftMember {
         return none();
     }
 
-    private void logRecoveryChange(boolean recovering) {
+    private void reportRecoveryChange(boolean recovering) {
         if (wasRecovering && !recovering) {
+            context.openLogs().onRecovered(group.id());
             boolean votes = core.membership().isVoter(core.self());
             actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
         } else if (recovering && !wasRecovering) {
