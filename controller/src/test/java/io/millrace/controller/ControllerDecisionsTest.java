@@ -454,7 +454,7 @@ class ControllerDecisionsTest {
     @Test
     void onlyTheFirstRegistrationSetsTheFeatureLevel() {
         assertThat(register(cluster(), live(1), Optional.empty(), broker(1)))
-                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 3, broker(1))));
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.BootstrapFeatureLevel(1, 4, broker(1))));
         assertThat(register(cluster(2), live(1), Optional.empty(), broker(1)))
                 .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(1))));

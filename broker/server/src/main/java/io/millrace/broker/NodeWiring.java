@@ -1,5 +1,8 @@
 package io.millrace.broker;
 
+import io.millrace.node.replicas.ProducerMemoryMonitor;
+import io.millrace.node.capacity.CapacityUsage;
+import io.millrace.partition.memory.ProducerMemory;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -110,6 +113,7 @@ final class NodeWiring {
     private final ActorContext<?> context;
     private final ProcessResources resources;
     private final BrokerSettings settings;
+private final ProducerMemory producerMemory;
     private final ControllerProxy controllerProxy = new ControllerProxy(NodeWiring::monotonicMillis);
 
     /** Set by {@link #start}, before which no replica runs. */
@@ -128,6 +132,8 @@ final class NodeWiring {
 
         this.openLogs = new OpenLogs(resources.redoLog);
         this.caches = new CacheBudget(settings.cache());
+this.producerMemory = new ProducerMemory(settings.producerStateBytes());
+context.spawn(ProducerMemoryMonitor.create(settings.brokerId(), producerMemory, metadata, NodeWiring::monotonicMillis), "producer-memory");
         this.compaction = new CompactionScheduler(
                 settings.compaction(),
                 () -> diskReport.state().freeBytes() - settings.diskReserve().bytes(),
@@ -273,8 +279,7 @@ final class NodeWiring {
                 ledPartitions,
                 settings.raft(),
                 settings.log(),
-                caches,
-                router,
+                caches, producerMemory, router,
                 resources.listeners.peers(),
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> liveSettings.get().reassignmentBytesPerSecond()),
@@ -373,6 +378,7 @@ final class NodeWiring {
         CapacityRegistry registry = resources.metrics.capacities();
         registry.register(controllerClient::usage);
         registry.register(inspection::usage);
+registry.register(() -> new CapacityUsage("producer_state_bytes", producerMemory.usedBytes(), producerMemory.budgetBytes(), "", 0));
         registry.register(() -> PartitionShares.of(metadata.current()).usage());
         gateway.capacities().forEach(capacity -> registry.register(capacity::usage));
     }

@@ -142,7 +142,7 @@ class AuthorizationTest {
             entry("UndrainBroker", "{'brokerId':1}"),
             entry("UnregisterBroker", "{'brokerId':9}"),
             entry("ChangeRole", "{'kind':'STANDBY'}"),
-            entry("UpgradeFeatures", "{'featureLevel':3}"),
+            entry("UpgradeFeatures", "{'featureLevel':4}"),
             entry("AddVoter", "{'brokerId':1}"),
             entry("RemoveVoter", "{'brokerId':9}"),
             entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),

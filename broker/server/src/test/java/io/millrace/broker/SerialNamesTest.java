@@ -50,7 +50,7 @@ class SerialNamesTest {
             partition.status raft.hard-state
             controller.change-security controller-reply.security-change-rejected status.request status.response
             controller.on-behalf-of controller-reply.not-authorized controller.change-role
-            partition.seal partition.fenced
+            partition.seal partition.fenced partition.producer-state-full producer-memory.share
             """;
 
     private static final ActorTestKit KIT =

@@ -40,8 +40,11 @@ public record FeatureRange(int min, int max) {
     /** The level that adds the roles of clusters and the seals of partitions (decision 078). */
     public static final int STANDBY = 3;
 
+    /** The level at which leaders evict producer state when a broker is short of memory (decision 009). */
+    public static final int PRODUCER_EVICTION = 4;
+
     /** The levels that this build supports. */
-    public static final FeatureRange SUPPORTED = new FeatureRange(1, 3);
+    public static final FeatureRange SUPPORTED = new FeatureRange(1, 4);
 
     /** Returns the message for a feature that needs a higher level than the cluster has. */
     public static String needsLevel(String feature, int needed, int level) {

@@ -22,9 +22,11 @@ public enum EntryType {
     /** A new manifest of the partition's remote log. The state machine defines the payload. Needs feature level 2. */
     MANIFEST(7),
     /** The seal of a partition in a read-only cluster. The state machine defines the payload. Needs feature level 3. */
-    SEAL(8);
+    SEAL(8),
+    /** The leader's decision to forget producer state. The state machine defines the payload. Needs feature level 4. */
+    EVICTION(9);
 
-    private static final EntryType LATEST = SEAL;
+    private static final EntryType LATEST = EVICTION;
 
     private final byte code;
 
@@ -56,6 +58,7 @@ public enum EntryType {
             case 6 -> TIME;
             case 7 -> MANIFEST;
             case 8 -> SEAL;
+case 9 -> EVICTION;
             default -> throw new IllegalArgumentException("unknown entry type code " + code);
         };
     }

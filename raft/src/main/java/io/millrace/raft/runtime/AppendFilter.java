@@ -74,7 +74,7 @@ final class AppendFilter {
 
     private boolean usesReserve(Entry entry) {
         return switch (entry.type()) {
-            case NOOP, CONFIGURATION, TRUNCATE_PREFIX, MANIFEST, SEAL -> true;
+            case NOOP, CONFIGURATION, TRUNCATE_PREFIX, MANIFEST, SEAL, EVICTION -> true;
             case DIGEST, TIME -> false;
             case DATA -> recordsUseReserve.test(entry.payload());
         };

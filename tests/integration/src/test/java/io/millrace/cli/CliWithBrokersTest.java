@@ -71,11 +71,11 @@ class CliWithBrokersTest {
 
     @Test
     void featureLevelIsShownAndCannotExceedWhatBrokersSupport() throws Exception {
-        assertThat(cli("cluster features").out()).startsWith("feature level 3\n");
+        assertThat(cli("cluster features").out()).startsWith("feature level 4\n");
         assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
-        assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 3\n");
-        assertThatThrownBy(() -> client.admin().upgradeFeatures(4))
-                .hasMessageContaining("broker 1 supports levels 1 to 3");
+        assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 4\n");
+        assertThatThrownBy(() -> client.admin().upgradeFeatures(5))
+                .hasMessageContaining("broker 1 supports levels 1 to 4");
     }
 
     @Test

@@ -58,7 +58,7 @@ final class AkkaOverlay {
                 s.requestBytesMax(),
                 s.decompressedBytesMax(),
                 s.log(),
-                s.cache(),
+                s.cache(), s.producerStateBytes(),
                 s.raft(),
                 s.partition(),
                 s.retention(),

@@ -33,6 +33,7 @@ import java.util.Set;
  * @param scrubBytesPerSecond the scrub rate; 0 disables scrubbing
  * @param scrubInterval the pause before each scrub pass
  * @param cache the limits of the cache of recent log entries
+ * @param producerStateBytes the budget for the producer state of all replicas
  * @param retention the default for topics that set no retention
  * @param topicDefaults copied into the settings of topics that are created through this broker
  * @param groupOffsetsRetention how long groups without members are kept
@@ -66,7 +67,7 @@ public record BrokerSettings(
         int requestBytesMax,
         int decompressedBytesMax,
         LogSettings log,
-        CacheBudget.Limits cache,
+        CacheBudget.Limits cache, long producerStateBytes,
         RaftSettings raft,
         PartitionSettings partition,
         Retention retention,

@@ -1,5 +1,6 @@
 package io.millrace.partition.hosting;
 
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.routing.PeerRouter;
@@ -18,6 +19,7 @@ import java.util.function.LongSupplier;
  * The resources shared by all replicas of a broker. {@link RaftContext} describes most of them.
  *
  * @param ledPartitions the partitions that this broker leads, with their load
+ * @param producerMemory the budget for the producer state of all replicas
  */
 public record ReplicaContext(
         Disk disk,
@@ -25,7 +27,7 @@ public record ReplicaContext(
         LedPartitions ledPartitions,
         RaftSettings raft,
         LogSettings log,
-        CacheBudget caches,
+        CacheBudget caches, ProducerMemory producerMemory,
         PeerRouter peers,
         PeerTransport connections,
         ElectionLimiter electionLimiter,
@@ -41,7 +43,7 @@ public record ReplicaContext(
                 ledPartitions,
                 raft,
                 settings,
-                caches,
+                caches, producerMemory,
                 peers,
                 connections,
                 electionLimiter,

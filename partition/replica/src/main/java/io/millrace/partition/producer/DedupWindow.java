@@ -20,7 +20,7 @@ import java.util.UUID;
  * <pre>
  * buckets   ┌──────────────────────┐         the slot of an offset is its low bits
  *           │                      ▼
- * ring   [ a ] [ b ] [ c ] [ a ] [ d ]       32 bytes per record, at most doubled by spare capacity
+ * ring   [ a ] [ b ] [ c ] [ a ] [ d ]       32 bytes per record, at most tripled by spare capacity
  *          ▲_________________│ older
  * </pre>
  */
@@ -37,8 +37,11 @@ final class DedupWindow {
 
     static final int RECORD_BYTES = 3 * 8;
 
-    /** The next offset and the time after the entry at {@code index}. */
-    private record Mark(long index, long end, long millis) {}
+    /** The heap of a record: 32 bytes, and the average spare capacity of the ring. */
+    private static final int RECORD_HEAP_BYTES = 48;
+
+    /** The next offset and the time after the entry at {@code index}, and the offset before which it evicts records. */
+    private record Mark(long index, long end, long millis, long evictionOffset) {}
 
     private final DedupBounds bounds;
     private long[] high;
@@ -145,7 +148,26 @@ final class DedupWindow {
 
     /** The end of an empty window is not recorded, because a truncation can leave it beyond the end of the log. */
     private void mark(long index, long atMillis) {
-        uncommitted.add(new Mark(index, first == end ? 0 : end, atMillis));
+        uncommitted.add(new Mark(index, first == end ? 0 : end, atMillis, Eviction.NO_OFFSET));
+    }
+
+    /** Applies an uncommitted {@link Eviction} entry, which takes effect when it is committed. */
+    void onEviction(long index, long offset) {
+        uncommitted.add(new Mark(index, first == end ? 0 : end, 0, offset));
+    }
+
+    /** Returns an estimate of the heap that the records take. */
+    long heapBytes() {
+        return (long) RECORD_HEAP_BYTES * size();
+    }
+
+    /** Returns the part of {@link #heapBytes} that an eviction at this offset would free. */
+    long evictableBytes(long offset) {
+        return RECORD_HEAP_BYTES * Math.max(0, Math.min(offset, end) - first);
+    }
+
+    boolean isFull() {
+        return size() >= bounds.records();
     }
 
     private void requireEnd(long baseOffset) {
@@ -174,10 +196,13 @@ final class DedupWindow {
                 removeEarliest();
             }
         }
+        if (high.length > CAPACITY_MIN && size() < high.length / 3) {
+            resize(Math.max(CAPACITY_MIN, 2 * Integer.highestOneBit(size())));
+        }
     }
 
     private boolean isTooOld(Mark now) {
-        return now.end() - first > bounds.records() || now.millis() - millis[slot(first)] > bounds.millis();
+        return first < now.evictionOffset() || now.end() - first > bounds.records() || now.millis() - millis[slot(first)] > bounds.millis();
     }
 
     int size() {
@@ -230,7 +255,7 @@ final class DedupWindow {
 
     private void add(ContentHash hash, long atMillis) {
         if (size() == high.length) {
-            grow();
+            resize(Math.multiplyExact(2, high.length));
         }
         int slot = slot(end++);
         high[slot] = hash.high();
@@ -279,25 +304,24 @@ final class DedupWindow {
         older[before] = NONE;
     }
 
-    private void grow() {
-        int capacity = Math.multiplyExact(2, high.length);
-        DedupWindow larger = new DedupWindow(bounds);
-        larger.high = new long[capacity];
-        larger.low = new long[capacity];
-        larger.millis = new long[capacity];
-        larger.older = new int[capacity];
-        larger.buckets = new int[capacity];
-        larger.first = first;
-        larger.end = first;
+    private void resize(int capacity) {
+        DedupWindow resized = new DedupWindow(bounds);
+        resized.high = new long[capacity];
+        resized.low = new long[capacity];
+        resized.millis = new long[capacity];
+        resized.older = new int[capacity];
+        resized.buckets = new int[capacity];
+        resized.first = first;
+        resized.end = first;
         for (long offset = first; offset < end; offset++) {
             int slot = slot(offset);
-            larger.add(new ContentHash(high[slot], low[slot]), millis[slot]);
+            resized.add(new ContentHash(high[slot], low[slot]), millis[slot]);
         }
-        high = larger.high;
-        low = larger.low;
-        millis = larger.millis;
-        older = larger.older;
-        buckets = larger.buckets;
+        high = resized.high;
+        low = resized.low;
+        millis = resized.millis;
+        older = resized.older;
+        buckets = resized.buckets;
     }
 
     private int slot(long offset) {

@@ -1,5 +1,8 @@
 package io.millrace.partition.producer;
 
+import java.util.EnumSet;
+import java.util.Set;
+import java.util.EnumSet;
 import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -61,6 +64,8 @@ public final class ProducerState {
 
         record TimeUpdate(long index, LogTime time) implements LogUpdate {}
 
+record EvictionUpdate(long index, Eviction eviction) implements LogUpdate {}
+
         record DigestUpdate(long index, long term, Digest digest) implements LogUpdate {
             /**
              * Returns whether this digest describes the records. A deduplicating leader writes a digest directly before
@@ -113,6 +118,7 @@ public final class ProducerState {
     private boolean missingHashes;
 
     private long committed;
+private long lastEvictionIndex;
 
     private final NavigableMap<Long, Seal> uncommittedSeals = new TreeMap<>();
     private Seal seal = Seal.NONE;
@@ -252,7 +258,9 @@ public final class ProducerState {
         } else if (update instanceof LogUpdate.TimeUpdate timeUpdate) {
             producers.onLogTime(timeUpdate.index(), timeUpdate.time());
             transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
-        } else if (update instanceof LogUpdate.LogStartUpdate start) {
+        } else if (update instanceof LogUpdate.EvictionUpdate evicting) {
+            onEviction(evicting.index(), evicting.eviction());
+} else if (update instanceof LogUpdate.LogStartUpdate start) {
             logStart.onAppended(start.index(), start.offset());
         } else if (update instanceof LogUpdate.SealUpdate sealed) {
             uncommittedSeals.put(sealed.index(), sealed.seal());
@@ -260,6 +268,15 @@ public final class ProducerState {
             logStart.onManifestAppended(manifest.index(), manifest.pointer());
         } else {
             throw new IllegalStateException("Unhandled update: " + update);
+        }
+    }
+
+    private void onEviction(long index, Eviction eviction) {
+        lastEvictionIndex = index;
+        producers.onEviction(index, eviction.retryOffset());
+        transactions.onEviction(index, eviction);
+        if (window != null) {
+            window.onEviction(index, eviction.retryOffset());
         }
     }
 
@@ -294,6 +311,7 @@ public final class ProducerState {
     /** Rolls back the entries from {@code fromIndex} on. */
     public void onTruncated(long fromIndex) {
         logStart.onTruncated(fromIndex);
+lastEvictionIndex = Math.min(lastEvictionIndex, fromIndex - 1);
         uncommittedSeals.tailMap(fromIndex, true).clear();
         producers.onTruncated(fromIndex);
         transactions.onTruncated(fromIndex);
@@ -378,6 +396,53 @@ public final class ProducerState {
     public void advanceLogStartOffset(long offset) {
         logStart.advanceTo(offset);
         transactions.removeAbortedBefore(logStartOffset());
+    }
+
+    // Memory
+
+    /** Returns an estimate of the heap of the state that detects retries: sequence numbers and content hashes. */
+    public long retryBytes() {
+        return producers.heapBytes() + (window == null ? 0 : window.heapBytes());
+    }
+
+    /** Returns the part of {@link #retryBytes} that an eviction with this {@link Eviction#retryOffset} would free. */
+    public long evictableRetryBytes(long offset) {
+        return producers.evictableBytes(offset) + (window == null ? 0 : window.evictableBytes(offset));
+    }
+
+    /** Returns whether an eviction after this index has been applied, and no eviction is still uncommitted. */
+    public boolean hasEvictedAfter(long index) {
+        return index < lastEvictionIndex && lastEvictionIndex <= committed;
+    }
+
+    /**
+     * Returns how a write of records would enlarge the state. The retry of a tracked batch does not enlarge it.
+     *
+     * @param batch the batch header, if the producer is idempotent
+     */
+    public Set<StateGrowth> growthBy(Optional<ProducerBatch> batch, boolean isTransactional) {
+        Set<StateGrowth> growth = EnumSet.noneOf(StateGrowth.class);
+        if (batch.isPresent()) {
+            long id = batch.get().producerId();
+            ProducerStateEntry known = producers.latestOf(id);
+            if (known == null) {
+                growth.add(Idempotence.isInternal(id) ? StateGrowth.INTERNAL_PRODUCER : StateGrowth.PRODUCER);
+            } else if (known.checkSequence(batch.get()) != SequenceVerdict.Accepted.ACCEPTED) {
+                return growth;
+            } else if (known.epoch() == batch.get().epoch() && known.batches().size() < Idempotence.RETAINED_BATCHES) {
+                growth.add(StateGrowth.BATCH);
+            }
+            if (isTransactional && !hasOpenTransaction(id)) {
+                growth.add(StateGrowth.TRANSACTION);
+            }
+            if (isTransactional && !transactions.latestOf(id).isKnown()) {
+                growth.add(StateGrowth.TRANSACTIONAL_PRODUCER);
+            }
+        }
+        if (window != null && !window.isFull()) {
+            growth.add(StateGrowth.HASHES);
+        }
+        return growth;
     }
 
     // Serialization

@@ -86,6 +86,16 @@ public final class ProducerStateLoader {
         return hasAllCommitted() ? Optional.of(state.transactions()) : Optional.empty();
     }
 
+    /** Returns the {@link ProducerState#retryBytes} of what has been loaded so far. */
+    public long retryBytes() {
+        return state.retryBytes();
+    }
+
+    /** Returns the {@link TransactionIndex#heapBytes} of what has been loaded so far. */
+    public long transactionBytes() {
+        return state.transactions().heapBytes();
+    }
+
     /** @throws IllegalStateException unless {@link #isLoaded()} */
     public ProducerState loadedState() {
         if (!loaded) {
@@ -111,7 +121,10 @@ public final class ProducerStateLoader {
             throw new IllegalStateException("broken invariant: read up to entry " + last + ", applied " + applied
                     + ", committed " + committed + ", on disk " + lastIndexOnDisk);
         }
-        updates.forEach(state::onAppended);
+        for (LogUpdate update : updates) {
+            state.onAppended(update);
+            state.onCommitted(update.index()); // Otherwise undo records would keep every producer of the range.
+        }
         state.onCommitted(last);
         applied = last;
         maybeFinishLoading();

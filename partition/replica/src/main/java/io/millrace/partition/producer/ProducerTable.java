@@ -1,5 +1,11 @@
 package io.millrace.partition.producer;
 
+import io.millrace.partition.producer.ProducerStateEntry.BatchMetadata;
+import java.util.LinkedList;
+import java.util.Deque;
+import java.util.Deque;
+import java.util.function.ToLongFunction;
+import java.util.function.Predicate;
 import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -29,14 +35,46 @@ import org.jspecify.annotations.Nullable;
  * <p>The number of producers is limited. When the limit is exceeded, the producer that wrote least recently is evicted,
  * and its next batch comes from an unknown producer. Idle producers also expire, based on the {@link LogTime} entries
  * in the log. A producer with an open transaction is neither evicted nor expired. Internal producers cannot
- * detect an eviction, so they are not evicted while they take at most half of the table. They do expire.
+ * detect an eviction, so they are not evicted while they take at most half of the table. They do expire. An
+ * {@link Eviction} entry removes idle producers early, when a broker is short of memory.
  */
 public final class ProducerTable {
     /** Must be the same on all replicas. A producer takes less than 1 KiB. */
     public static final int PRODUCERS_MAX = 10_000;
 
-    /** @param ordinal the position of the producer's latest batch among all batches */
-    private record TrackedProducer(long ordinal, ProducerStateEntry state) {}
+    /** The heap of a producer with one batch: its {@link TrackedProducer}, and its slots in the two lists. */
+    private static final int PRODUCER_BYTES = 68;
+
+    /** The heap of a batch in a history. The list itself takes about as much as one more batch. */
+    private static final int BATCH_BYTES = 36;
+
+    /**
+     * A {@link ProducerStateEntry} in the table. A broker can hold millions, most with a single batch, so the fields of
+     * the newest batch are part of this object.
+     *
+     * @param ordinal the position of the producer's latest batch among all batches
+     * @param history all of its batches, or empty if it has only one
+     */
+    private record TrackedProducer(long id, long ordinal, short epoch, int baseSequence, int recordCount, long baseOffset,
+            int duplicateCount, List<BatchMetadata> history) {
+        static TrackedProducer of(long id, long ordinal, ProducerStateEntry state) {
+            BatchMetadata newest = state.newest();
+            return new TrackedProducer(id, ordinal, state.epoch(), newest.baseSequence(), newest.recordCount(), newest.baseOffset(),
+                    newest.duplicateCount(), state.batches().size() == 1 ? List.of() : state.batches());
+        }
+
+        ProducerStateEntry state() {
+            return new ProducerStateEntry(epoch, history.isEmpty() ? List.of(new BatchMetadata(baseSequence, recordCount, baseOffset, duplicateCount)) : history);
+        }
+
+        long nextOffset() {
+            return baseOffset + recordCount - duplicateCount;
+        }
+
+        int heapBytes() {
+            return PRODUCER_BYTES + (history.isEmpty() ? 0 : BATCH_BYTES * (history.size() + 1));
+        }
+    }
 
     /** The state of a producer before the entry at {@code index} changed it; null if it was unknown. */
     private record Undo(long index, long producerId, @Nullable TrackedProducer before) {}
@@ -48,18 +86,21 @@ public final class ProducerTable {
     private record MarksUndo(long index, List<Mark> before) {}
 
     private final int producersMax;
-    private final Map<Long, TrackedProducer> producers = new HashMap<>();
-    /** Producer ids keyed by the ordinal of their latest batch. */
-    private final TreeMap<Long, Long> byOrdinal = new TreeMap<>();
+    
+    // The same producers in two orders. Maps would take more memory than the producers themselves.
+    private final ArrayList<TrackedProducer> byId = new ArrayList<>();
+    private final ArrayList<TrackedProducer> byOrdinal = new ArrayList<>();
 
     private long nextOrdinal;
     private int internalProducers;
+    private long heapBytes;
     /** In ascending order. Only the marks needed to expire producers are kept. */
     private List<Mark> marks = List.of();
 
     private final ArrayDeque<MarksUndo> marksUndos = new ArrayDeque<>();
     /** The undo records of uncommitted entries, oldest first. */
-    private final ArrayDeque<Undo> undos = new ArrayDeque<>();
+    @SuppressWarnings("JdkObsolete") // An ArrayDeque would keep the capacity that the largest eviction has needed.
+    private final Deque<Undo> undos = new LinkedList<>();
     /** The future state of producers with batches that are proposed but not yet appended. */
     private final Map<Long, ProducerStateEntry> proposed = new HashMap<>();
 
@@ -90,7 +131,7 @@ public final class ProducerTable {
     /** Returns the state of all producers, ordered by id. */
     SortedMap<Long, ProducerStateEntry> entries() {
         SortedMap<Long, ProducerStateEntry> entries = new TreeMap<>();
-        producers.forEach((id, tracked) -> entries.put(id, tracked.state()));
+        byId.forEach(tracked -> entries.put(tracked.id(), tracked.state()));
         return entries;
     }
 
@@ -112,9 +153,9 @@ public final class ProducerTable {
     }
 
     /** Returns a producer's state, including proposed batches. */
-    private @Nullable ProducerStateEntry latestOf(long producerId) {
+    @Nullable ProducerStateEntry latestOf(long producerId) {
         ProducerStateEntry proposedState = proposed.get(producerId);
-        TrackedProducer tracked = producers.get(producerId);
+        TrackedProducer tracked = find(producerId);
         return proposedState != null || tracked == null ? proposedState : tracked.state();
     }
 
@@ -135,13 +176,13 @@ public final class ProducerTable {
             throw outOfOrder(index, baseOffset);
         }
         long id = batch.producerId();
-        TrackedProducer before = producers.get(id);
+        TrackedProducer before = find(id);
         ProducerStateEntry after =
                 ProducerStateEntry.after(before == null ? null : before.state(), batch, baseOffset, duplicateCount);
         undos.add(new Undo(index, id, before));
-        set(id, new TrackedProducer(nextOrdinal++, after));
-        if (producers.size() > producersMax) {
-            evictOldest(index, nextOrdinal, 1, internalProducers <= producersMax / 2);
+        set(id, TrackedProducer.of(id, nextOrdinal++, after));
+        if (byId.size() > producersMax) {
+            evictOldest(index);
         }
         ProducerStateEntry proposedState = proposed.get(id);
         if (proposedState != null
@@ -151,19 +192,51 @@ public final class ProducerTable {
         }
     }
 
-    /** Evicts up to {@code limit} producers that last wrote before this ordinal and have no open transaction. */
-    private void evictOldest(long index, long beforeOrdinal, int limit, boolean keepInternal) {
-        int evicted = 0;
-        for (var oldest = byOrdinal.firstEntry();
-                oldest != null && oldest.getKey() < beforeOrdinal && evicted < limit;
-                oldest = byOrdinal.higherEntry(oldest.getKey())) {
-            long id = oldest.getValue();
-            if (!(keepInternal && Idempotence.isInternal(id)) && !inTransaction.test(id)) {
-                undos.add(new Undo(index, id, producers.get(id)));
-                set(id, null);
-                evicted++;
+    private void evictOldest(long index) {
+        boolean keepsInternal = internalProducers <= producersMax / 2;
+        for (TrackedProducer oldest : byOrdinal) {
+            if (!(keepsInternal && Idempotence.isInternal(oldest.id())) && !inTransaction.test(oldest.id())) {
+                undos.add(new Undo(index, oldest.id(), oldest));
+                set(oldest.id(), null);
+                return;
             }
         }
+    }
+
+    /** Applies an uncommitted {@link Eviction} entry. */
+    void onEviction(long index, long offset) {
+        removeAll(index, tracked -> isEvictable(tracked, offset));
+    }
+
+    private boolean isEvictable(TrackedProducer tracked, long offset) {
+        return tracked.nextOffset() <= offset && !Idempotence.isInternal(tracked.id()) && !inTransaction.test(tracked.id());
+    }
+
+    private void removeAll(long index, Predicate<TrackedProducer> isRemoved) {
+        for (TrackedProducer tracked : byOrdinal) {
+            if (isRemoved.test(tracked)) {
+                undos.add(new Undo(index, tracked.id(), tracked));
+                count(tracked, -1);
+            }
+        }
+        for (ArrayList<TrackedProducer> sorted : List.of(byId, byOrdinal)) {
+            sorted.removeIf(isRemoved);
+            sorted.trimToSize();
+        }
+    }
+
+    /** Returns an estimate of the heap that the producers take. */
+    long heapBytes() {
+        return heapBytes;
+    }
+
+    /** Returns the part of {@link #heapBytes} that an eviction at this offset would free. */
+    long evictableBytes(long offset) {
+        return byOrdinal.stream()
+                .takeWhile(tracked -> tracked.baseOffset() <= offset)
+                .filter(tracked -> isEvictable(tracked, offset))
+                .mapToLong(TrackedProducer::heapBytes)
+                .sum();
     }
 
     /**
@@ -182,7 +255,7 @@ public final class ProducerTable {
         marks = List.copyOf(after);
         Mark first = marks.get(0);
         if (first.millis() <= time.expireBefore()) {
-            evictOldest(index, first.ordinal(), Integer.MAX_VALUE, false);
+            removeAll(index, tracked -> tracked.ordinal() < first.ordinal() && !inTransaction.test(tracked.id()));
         }
     }
 
@@ -219,14 +292,15 @@ public final class ProducerTable {
     }
 
     public int producerCount() {
-        return producers.size();
+        return byId.size();
     }
 
     /** Returns an independent copy as of the last committed entry. */
     public ProducerTable committedCopy() {
         ProducerTable copy = new ProducerTable(producersMax);
-        copy.producers.putAll(producers);
-        copy.byOrdinal.putAll(byOrdinal);
+        copy.byId.addAll(byId);
+copy.byOrdinal.addAll(byOrdinal);
+copy.heapBytes = heapBytes;
         copy.nextOrdinal = nextOrdinal;
         copy.internalProducers = internalProducers;
         copy.marks = marks;
@@ -239,12 +313,11 @@ public final class ProducerTable {
     /** Serializes the table, without proposed batches or a checksum. See {@link #fromBytes}. */
     public byte[] toBytes() {
         return ProducerTableFormat.write(new ProducerTableFormat.Content(
-                byOrdinal.values().stream()
-                        .map(id -> Map.entry(id, stateOf(id)))
+                byOrdinal.stream().map(tracked -> Map.entry(tracked.id(), tracked.state()))
                         .toList(),
                 marks.stream()
                         .map(mark -> new Mark(
-                                mark.millis(), byOrdinal.headMap(mark.ordinal()).size()))
+                                mark.millis(), positionOf(mark.ordinal(), byOrdinal, TrackedProducer::ordinal)))
                         .toList()));
     }
 
@@ -267,10 +340,10 @@ public final class ProducerTable {
                 .toList();
         for (var producer : written.subList(excess, written.size())) {
             long latest = producer.getValue().newest().baseOffset();
-            if (table.producers.containsKey(producer.getKey()) || latest < table.latestOffset()) {
+            if (table.find(producer.getKey()) != null || latest < table.latestOffset()) {
                 throw new IllegalArgumentException("producer " + producer.getKey() + " is out of order");
             }
-            table.set(producer.getKey(), new TrackedProducer(table.nextOrdinal++, producer.getValue()));
+            table.set(producer.getKey(), TrackedProducer.of(producer.getKey(), table.nextOrdinal++, producer.getValue()));
         }
         return table;
     }
@@ -279,27 +352,50 @@ public final class ProducerTable {
     private long latestOffset() {
         return byOrdinal.isEmpty()
                 ? -1
-                : stateOf(byOrdinal.lastEntry().getValue()).newest().baseOffset();
+                : byOrdinal.get(byOrdinal.size() - 1).baseOffset();
     }
 
-    private ProducerStateEntry stateOf(long producerId) {
-        TrackedProducer tracked = producers.get(producerId);
-        if (tracked == null) {
-            throw new IllegalStateException("broken invariant: no producer " + producerId);
-        }
-        return tracked.state();
+    private @Nullable TrackedProducer find(long producerId) {
+        int position = positionOf(producerId, byId, TrackedProducer::id);
+        return isAt(position, producerId) ? byId.get(position) : null;
+    }
+
+    private boolean isAt(int position, long producerId) {
+        return position < byId.size() && byId.get(position).id() == producerId;
     }
 
     private void set(long producerId, @Nullable TrackedProducer tracked) {
-        TrackedProducer replaced = tracked == null ? producers.remove(producerId) : producers.put(producerId, tracked);
-        if (Idempotence.isInternal(producerId)) {
-            internalProducers += (tracked == null ? 0 : 1) - (replaced == null ? 0 : 1);
-        }
-        if (replaced != null) {
-            byOrdinal.remove(replaced.ordinal());
+        int position = positionOf(producerId, byId, TrackedProducer::id);
+        if (isAt(position, producerId)) {
+            TrackedProducer replaced = tracked == null ? byId.remove(position) : byId.set(position, tracked);
+            byOrdinal.remove(positionOf(replaced.ordinal(), byOrdinal, TrackedProducer::ordinal));
+            count(replaced, -1);
+        } else if (tracked != null) {
+            byId.add(position, tracked);
         }
         if (tracked != null) {
-            byOrdinal.put(tracked.ordinal(), producerId);
+            byOrdinal.add(positionOf(tracked.ordinal(), byOrdinal, TrackedProducer::ordinal), tracked);
+            count(tracked, 1);
         }
+    }
+
+    private void count(TrackedProducer tracked, int sign) {
+        heapBytes += (long) sign * tracked.heapBytes();
+        internalProducers += Idempotence.isInternal(tracked.id()) ? sign : 0;
+    }
+
+    /** Returns the number of producers with a lower key, in a list that is sorted by that key. */
+    private static int positionOf(long key, List<TrackedProducer> sorted, ToLongFunction<TrackedProducer> keyOf) {
+        int low = 0;
+        int high = sorted.size();
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (keyOf.applyAsLong(sorted.get(middle)) < key) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
     }
 }

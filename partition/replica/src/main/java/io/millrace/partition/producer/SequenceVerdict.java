@@ -45,6 +45,11 @@ public sealed interface SequenceVerdict {
      */
     record TooManyTransactions(boolean aborted, int limit) implements SequenceVerdict {}
 
+    /** The write would enlarge the producer state, for which a broker has no memory at the moment. */
+    enum StateFull implements SequenceVerdict {
+        STATE_FULL
+    }
+
     /** The batch does not start a sequence, and the producer has never written here or has expired. */
     enum UnknownProducer implements SequenceVerdict {
         UNKNOWN_PRODUCER

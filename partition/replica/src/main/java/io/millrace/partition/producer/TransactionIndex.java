@@ -31,11 +31,17 @@ public final class TransactionIndex {
     /** How long a producer is kept after it has expired from the producer table, in addition to a second period. */
     private static final long EXPIRY_MARGIN_MILLIS = 24 * 60 * 60 * 1000L;
 
-    /** An uncommitted entry's effect. Exactly one of the two values is present. */
-    private record Pending(long index, @Nullable TransactionUpdate update, @Nullable LogTime time) {}
+    /** The heap of a producer with its map entry. An open transaction takes about as much again. */
+    private static final int PRODUCER_HEAP_BYTES = 128;
+
+    /** The heap of an abort, with the average spare capacity of the {@link AbortLog}. */
+    private static final int ABORT_HEAP_BYTES = 40;
+
+    /** An uncommitted entry's effect. Exactly one of the three values is present. */
+    private record Pending(long index, @Nullable TransactionUpdate update, @Nullable LogTime time, @Nullable Eviction eviction) {}
 
     /** The committed producers, least recently updated first. */
-    private final Map<Long, TransactionalProducer> committed = new LinkedHashMap<>();
+    private Map<Long, TransactionalProducer> committed = new LinkedHashMap<>();
     /** The committed open transactions, by first offset. */
     private final TreeMap<Long, OpenTransaction> open = new TreeMap<>();
 
@@ -127,13 +133,17 @@ public final class TransactionIndex {
     // Log events
 
     void onAppended(long index, TransactionUpdate update) {
-        uncommitted.add(new Pending(index, update, null));
+        uncommitted.add(new Pending(index, update, null, null));
         addToAppended(update);
         removeIfLatest(proposed, update);
     }
 
     void onLogTime(long index, LogTime time) {
-        uncommitted.add(new Pending(index, null, time));
+        uncommitted.add(new Pending(index, null, time, null));
+    }
+
+    void onEviction(long index, Eviction eviction) {
+        uncommitted.add(new Pending(index, null, null, eviction));
     }
 
     private void addToAppended(TransactionUpdate update) {
@@ -162,6 +172,8 @@ public final class TransactionIndex {
                 commit(pending.update());
             } else if (pending.time() != null) {
                 expire(pending.time());
+            } else if (pending.eviction() != null) {
+                evict(pending.eviction().markerOffset());
             }
         }
     }
@@ -208,6 +220,29 @@ public final class TransactionIndex {
      */
     public void removeAbortedBefore(long offset) {
         aborts.removeBefore(offset);
+    }
+
+    // Memory
+
+    private void evict(long offset) {
+        if (committed.values().removeIf(state -> !state.isOpen() && state.lastOffset() < offset)) {
+            committed = new LinkedHashMap<>(committed); // A map never shrinks its table.
+        }
+    }
+
+    /** Returns an estimate of the heap that the committed state takes. */
+    public long heapBytes() {
+        return (long) PRODUCER_HEAP_BYTES * (committed.size() + open.size()) + abortedHeapBytes();
+    }
+
+    /** Returns the part of {@link #heapBytes} that only the removal of aborted records can free. */
+    public long abortedHeapBytes() {
+        return (long) ABORT_HEAP_BYTES * aborts.size();
+    }
+
+    /** Returns the part of {@link #heapBytes} that an eviction with this {@link Eviction#markerOffset} would free. */
+    public long evictableBytes(long offset) {
+        return PRODUCER_HEAP_BYTES * committed.values().stream().takeWhile(state -> state.lastOffset() < offset).filter(state -> !state.isOpen()).count();
     }
 
     // Serialization

@@ -93,7 +93,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final RaftEventQueue eventQueue = new RaftEventQueue();
     private final ReplicaState state;
     private final ProducerStateManager producerState;
-    private final WriteHandler writes;
+    private final ProducerEvictor evictor;
+private final WriteHandler writes;
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
     private final ReplicaCompaction compaction;
@@ -168,7 +169,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 producerState::loadedState,
                 context.wallClockMillis());
 
-        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
+        this.evictor = new ProducerEvictor(actor.getSelf(), state, raft, producerState, admission, context);
+this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
         this.writes = new WriteHandler(
                 state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
         this.reads = new ReadHandler(
@@ -190,7 +192,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 raft,
                 eventQueue,
                 new RaftEventHandler.Listeners(
-                        producerState, writes, reads, retention, tiering, reassignment, leadership));
+                        producerState, evictor, writes, reads, retention, tiering, reassignment, leadership));
         retention.subscribe();
         subscribeToFrequentChecks(spec);
     }
@@ -261,7 +263,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(RaftStatusReceived.class, handle(received -> status.onRaftStatus(received.status())))
                 .onMessage(RaftEventHandler.OffsetLookedUp.class, handle(this::onOffsetLookedUp))
                 .onMessage(ProducerStateManager.Event.class, handle(this::onProducerStateEvent))
-                .onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
+                .onMessage(ProducerEvictor.Share.class, handle(evictor::onShare))
+.onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
@@ -282,6 +285,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onSignal(Terminated.class, terminated -> onRaftStopped("stopped"))
                 .onSignal(PostStop.class, signal -> {
                     state.stopServing();
+evictor.close();
                     compaction.cancel();
                     tiering.abandon();
                     return this;

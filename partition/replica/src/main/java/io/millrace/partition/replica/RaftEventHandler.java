@@ -32,7 +32,7 @@ final class RaftEventHandler {
 
     /** The parts of the replica that follow the log and the role. */
     record Listeners(
-            ProducerStateManager producerState,
+            ProducerStateManager producerState, ProducerEvictor evictor,
             WriteHandler writes,
             ReadHandler reads,
             RetentionEnforcer retention,
@@ -47,7 +47,8 @@ final class RaftEventHandler {
     private final OffsetReader offsetReader = OffsetReader.recordBatches();
 
     private final ProducerStateManager producerState;
-    private final WriteHandler writes;
+    private final ProducerEvictor evictor;
+private final WriteHandler writes;
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
     private final ReplicaTiering tiering;
@@ -65,7 +66,8 @@ final class RaftEventHandler {
         this.raft = raft;
         this.queue = queue;
         this.producerState = listeners.producerState();
-        this.writes = listeners.writes();
+        this.evictor = listeners.evictor();
+this.writes = listeners.writes();
         this.reads = listeners.reads();
         this.retention = listeners.retention();
         this.tiering = listeners.tiering();
@@ -95,6 +97,7 @@ final class RaftEventHandler {
             reads.onReadIndex(read.readId(), read.outcome());
         } else if (event instanceof RaftEvent.MembershipCommitted committed) {
             reassignment.onMembershipCommitted(committed.membership());
+evictor.onMembershipCommitted(committed.membership());
         } else if (event instanceof RaftEvent.CaughtUp) {
             writes.propose();
         } else if (event instanceof RaftEvent.MembersInSync members) {
@@ -109,6 +112,7 @@ final class RaftEventHandler {
 
     /** Continues the work that waits for the producer state to be loaded. */
     void onProducerStateAdvanced() {
+evictor.onCommitted();
         state.publishOffsets();
         retention.onCommitted();
         tiering.onCommitted();
@@ -164,6 +168,7 @@ final class RaftEventHandler {
         state.setOffsets(new LogOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
         state.offsets().onCommitted(index);
         producerState.onSnapshotInstalled(snapshot);
+evictor.onCommitted();
         state.startFrom(snapshot);
         state.skipRecordsThatAreNotStored();
         state.quorumFlush().onTruncated(0);
@@ -181,6 +186,7 @@ final class RaftEventHandler {
         producerState.onCommitted(committed.index());
         state.publishOffsets();
         writes.onCommitted(committed.index());
+evictor.onCommitted();
         retention.onCommitted();
         tiering.onCommitted();
         serveIfReady();
@@ -207,6 +213,7 @@ final class RaftEventHandler {
         leadership.withdrawLoad();
         producerState.abandonProposed();
         writes.onRoleChanged();
+evictor.onRoleChanged();
         reads.rejectAll();
         retention.abandonProposed();
         tiering.abandon();

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.memory.ProducerMemory;
 import static io.millrace.raft.RaftFixtures.TIMEOUT;
 import static io.millrace.raft.RaftFixtures.batch;
 import static io.millrace.raft.RaftFixtures.batchOf;
@@ -98,7 +99,8 @@ public final class ReplicaGroup implements AutoCloseable {
     ReassignmentThrottle throttle = new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED);
 
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
-    private long requestId;
+    private final Map<Integer, ProducerMemory> producerMemories = new ConcurrentHashMap<>();
+private long requestId;
 
     public ReplicaGroup(
             ActorTestKit kit, Path directory, long topicId, PartitionSettings settings, Integer... brokers) {
@@ -217,6 +219,11 @@ public final class ReplicaGroup implements AutoCloseable {
         reconfigure(flush, retention, dedup);
     }
 
+    /** Returns a broker's budget, which has no effect until a test enforces a share. */
+    ProducerMemory producerMemory(int broker) {
+        return producerMemories.computeIfAbsent(broker, id -> new ProducerMemory(0));
+    }
+
     public void start(int broker) {
         ReplicaContext context = new ReplicaContext(
                 disks.apply(broker),
@@ -224,7 +231,7 @@ public final class ReplicaGroup implements AutoCloseable {
                 ledPartitions,
                 raft,
                 logSettings,
-                new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
+                new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)), producerMemory(broker),
                 new Network(broker),
                 PeerTransport.NONE,
                 new ElectionLimiter(),

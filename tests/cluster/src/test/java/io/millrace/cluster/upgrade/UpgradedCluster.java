@@ -111,7 +111,7 @@ final class UpgradedCluster {
     }
 
     void raiseLevel() throws Exception {
-        expect(0, "the feature level is now 3", "cluster features upgrade");
+        expect(0, "the feature level is now 4", "cluster features upgrade");
     }
 
     /** Uses a schema, and tiers a topic until its oldest records are only in the store. */
@@ -145,7 +145,7 @@ final class UpgradedCluster {
 
     /** Checks that a rollback fails at the highest level, and that the attempt does no harm. */
     void checkOldBuildIsRefused(boolean alsoWithoutData) throws Exception {
-        String error = "the cluster has feature level 3, but this broker supports "
+        String error = "the cluster has feature level 4, but this broker supports "
                 + (oldLevel == 1 ? "only level 1" : "levels 1 to " + oldLevel);
         stop(3);
         startOld(3);

@@ -140,6 +140,13 @@ public sealed interface PartitionReply {
      */
     record DiskFull(long requestId) implements PartitionReply {}
 
+    /**
+     * The request was not executed, because a broker has no memory for more producer state of the partition. Retry
+     * later. Needs feature level 4.
+     */
+    @SerialName("partition.producer-state-full")
+    record ProducerStateFull(long requestId) implements PartitionReply, JacksonSerializable {}
+
     /** The request was not executed, because fewer than {@code required} voters are in sync. Retry later. */
     record NotEnoughReplicas(long requestId, int inSync, int required) implements PartitionReply {}
 

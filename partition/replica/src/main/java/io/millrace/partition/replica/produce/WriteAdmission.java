@@ -1,5 +1,7 @@
 package io.millrace.partition.replica.produce;
 
+import io.millrace.partition.producer.StateGrowth;
+import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.ContentHash;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.DuplicateRecord;
@@ -41,6 +43,7 @@ public final class WriteAdmission {
 
     private final LongSupplier producerExpiryMillis;
     private boolean numbered;
+private Set<StateGrowth> refused = Set.of();
     /** The last log time that this leader proposed. It may not be in the log yet. */
     private long lastProposedTimeMillis = Long.MIN_VALUE;
 
@@ -71,6 +74,9 @@ public final class WriteAdmission {
                     ? new WriteVerdict.Append(nextOffset, List.of())
                     : new WriteVerdict.ImportRefused();
         }
+        if (!refused.isEmpty() && !first.isControl() && !Collections.disjoint(refused, producerState.get().growthBy(batch, first.isTransactional()))) {
+            return new WriteVerdict.Rejected(SequenceVerdict.StateFull.STATE_FULL);
+        }
         numbered |= first.hasProducer();
         if (byContent && !digestStarted) {
             millis = wallClockMillis.getAsLong();
@@ -91,6 +97,11 @@ public final class WriteAdmission {
             addToDigest(batch, contents, append.duplicates(), nextOffset);
         }
         return verdict;
+    }
+
+    /** Sets the kinds of write that are refused from now on, because a broker has no memory for their state. */
+    public void refuse(Set<StateGrowth> kinds) {
+        refused = kinds;
     }
 
     boolean isMarkerWithoutRecords(Produce request) {

@@ -321,6 +321,10 @@ public final class WriteHandler {
 
         @Override
         public void onRejected(Produce request, SequenceVerdict reason) {
+            if (reason instanceof SequenceVerdict.StateFull) {
+                request.replyTo().tell(new PartitionReply.ProducerStateFull(request.requestId()));
+                return;
+            }
             ProducerBatch batch = ProducerBatches.describe(ProducerBatches.first(request.batches()));
             request.replyTo().tell(new PartitionReply.SequenceRejected(request.requestId(), batch, reason));
         }

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.recovery;
 
+import io.millrace.partition.producer.Eviction;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ManifestPointer;
@@ -40,7 +41,9 @@ final class LoggedWrites {
             } else if (entry.type() == EntryType.TIME) {
                 found.add(new LogUpdate.TimeUpdate(
                         entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
-            } else if (entry.type() == EntryType.TRUNCATE_PREFIX) {
+            } else if (entry.type() == EntryType.EVICTION) {
+found.add(new LogUpdate.EvictionUpdate(entry.index(), Eviction.fromBytes(entry.payload().toByteArray())));
+} else if (entry.type() == EntryType.TRUNCATE_PREFIX) {
                 found.add(new LogUpdate.LogStartUpdate(
                         entry.index(), PrefixTruncation.decode(entry.payload()).offset()));
             }

@@ -90,6 +90,9 @@ public final class ProducerStateManager {
     private CompletableFuture<?> saving = CompletableFuture.completedFuture(null);
     private boolean saveInProgress;
     private long bytesSinceSaved;
+    private long savedIndex;
+    /** The most heap that the state has taken since the last snapshot. A replay would take that much again. */
+    private long peakHeapBytes;
 
     /**
      * Creates the manager for one replica.
@@ -145,6 +148,16 @@ public final class ProducerStateManager {
     /** Returns the transactions of the committed entries, or empty until {@link #hasAllCommitted()}. */
     public Optional<TransactionIndex> transactions() {
         return state().transactions();
+    }
+
+    /** Returns the estimated heap of the sequence numbers and content hashes that have been loaded so far. */
+    public long retryBytes() {
+        return state().retryBytes();
+    }
+
+    /** Returns the estimated heap of the transactions that have been loaded so far. */
+    public long transactionBytes() {
+        return state().transactionBytes();
     }
 
     /** @throws IllegalStateException if the state is not fully loaded */
@@ -246,6 +259,7 @@ public final class ProducerStateManager {
             load(state().lastIndexOnDisk(), log().startSnapshot()); // the log was truncated in the meantime
         } else {
             state().restore(snapshot.state(), snapshot.index());
+updatePeak();
             continueReplay();
             listener.onProgress();
         }
@@ -283,12 +297,16 @@ public final class ProducerStateManager {
         }
         state().replay(found.writes(), found.lastIndex());
         bytesSinceSaved += found.sizeBytes();
+updatePeak();
         continueReplay();
         listener.onProgress();
     }
 
     private void maybeSaveSnapshot() {
-        if (!saveInProgress && state().isLoaded() && bytesSinceSaved >= snapshotIntervalBytes()) {
+        updatePeak();
+        if (!saveInProgress && state().isLoaded() && (bytesSinceSaved >= snapshotIntervalBytes() || hasShrunk())) {
+            savedIndex = state().committedIndex();
+            peakHeapBytes = heapBytes();
             saveInProgress = true;
             bytesSinceSaved = 0;
             var snapshot = new ProducerSnapshotStore.Snapshot(
@@ -311,6 +329,22 @@ public final class ProducerStateManager {
                     return Behaviors.stopped();
                 }),
                 DispatcherSelector.fromConfig(RaftContext.LOG_DISPATCHER));
+    }
+
+    private long heapBytes() {
+        return retryBytes() + transactionBytes();
+    }
+
+    private void updatePeak() {
+        peakHeapBytes = Math.max(peakHeapBytes, heapBytes());
+    }
+
+    /**
+     * Returns whether evictions have halved the state. Partitions may have been large one after the other. Without new
+     * snapshots, a restart would load all of these large states at the same time.
+     */
+    private boolean hasShrunk() {
+        return state().loadedState().hasEvictedAfter(savedIndex) && heapBytes() < peakHeapBytes / 2;
     }
 
     /** Scales the interval with the size of the state, so that snapshots stay a small share of all writes. */

@@ -1,0 +1,91 @@
+package io.millrace.partition.memory;
+
+import java.util.Set;
+import io.millrace.partition.producer.Eviction;
+import java.util.EnumSet;
+import io.millrace.partition.producer.StateGrowth;
+import java.util.function.LongUnaryOperator;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.TransactionIndex;
+import java.util.Optional;
+/**
+ * The decisions of a leader whose producer state is above its share, in one term. It evicts the oldest state, but never
+ * recent state. If that is not enough, it refuses the writes that would add more. Pure, and not thread-safe.
+ *
+ * <p>Ages count from the start of the term at the earliest, because an election is when clients retry old batches.
+ */
+public final class EvictionPlanner {
+    /** A Kafka client that has lost a response retries after its {@code request.timeout.ms}, 30 s by default. */
+    public static final long RETRY_AGE_MILLIS = 45_000;
+
+    /** A marker fences the writes of its transaction, which a paused broker may forward much later. */
+    public static final long MARKER_AGE_MILLIS = 15 * 60_000;
+
+    /** Every partition may keep this much, so that a flood in others does not affect one with a few producers. */
+    private static final long SHARE_BYTES_MIN = 4 << 10;
+
+    /**
+     * What the leader must do.
+     *
+     * @param refused the writes that must wait until the next plan
+     */
+    public record Plan(Optional<Eviction> eviction, Set<StateGrowth> refused) {}
+
+    private final AgedOffset retries = new AgedOffset(RETRY_AGE_MILLIS);
+    private final AgedOffset markers = new AgedOffset(MARKER_AGE_MILLIS);
+
+    public void onCommitted(long highWatermark, long monotonicMillis) {
+        retries.onCommitted(highWatermark, monotonicMillis);
+        markers.onCommitted(highWatermark, monotonicMillis);
+    }
+
+    static long allowedBytes(long shareBytes) {
+        return Math.max(shareBytes, SHARE_BYTES_MIN);
+    }
+
+    /** @param shareBytes see {@link ProducerMemory#shareBytes} */
+    public Plan plan(ProducerState state, long shareBytes, long monotonicMillis) {
+        long allowedBytes = allowedBytes(shareBytes);
+        TransactionIndex transactions = state.transactions();
+        long retryOffset = offsetToEvict(state.retryBytes(), allowedBytes, state::evictableRetryBytes, retries.at(monotonicMillis));
+        long markerOffset = offsetToEvict(transactions.heapBytes(), allowedBytes, transactions::evictableBytes, markers.at(monotonicMillis));
+
+        Set<StateGrowth> refused = EnumSet.noneOf(StateGrowth.class);
+        if (state.retryBytes() - state.evictableRetryBytes(retryOffset) > allowedBytes) {
+            refused.addAll(Set.of(StateGrowth.PRODUCER, StateGrowth.HASHES));
+            if (shareBytes == 0) {
+                refused.addAll(Set.of(StateGrowth.INTERNAL_PRODUCER, StateGrowth.BATCH));
+            }
+        }
+        if (transactions.heapBytes() - transactions.evictableBytes(markerOffset) > allowedBytes) {
+            refused.add(StateGrowth.TRANSACTIONAL_PRODUCER);
+        }
+        if (transactions.abortedHeapBytes() > allowedBytes) {
+            refused.add(StateGrowth.TRANSACTION);
+        }
+        boolean evicts = retryOffset != Eviction.NO_OFFSET || markerOffset != Eviction.NO_OFFSET;
+        return new Plan(evicts ? Optional.of(new Eviction(retryOffset, markerOffset)) : Optional.empty(), refused);
+    }
+
+    /**
+     * Returns the lowest offset that frees enough, or as much as is possible up to {@code offsetMax}. It frees an eighth
+     * of the share in advance, so that not every new producer needs a log entry.
+     */
+    private static long offsetToEvict(long heldBytes, long allowedBytes, LongUnaryOperator freedAt, long offsetMax) {
+        if (heldBytes <= allowedBytes) {
+            return Eviction.NO_OFFSET;
+        }
+        long wantedBytes = Math.min(heldBytes - allowedBytes + allowedBytes / 8, freedAt.applyAsLong(offsetMax));
+        long low = Eviction.NO_OFFSET;
+        long high = offsetMax;
+        while (low < high) {
+            long middle = low + (high - low) / 2;
+            if (freedAt.applyAsLong(middle) < wantedBytes) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+}

@@ -1,0 +1,11 @@
+/**
+ * The limit on the producer state of all replicas of a broker (decision 009).
+ *
+ * <p>Each replica reports its size to the broker's {@code ProducerMemory}, which computes a share for each partition.
+ * The brokers exchange their shares. A leader above the smallest share among its replicas' brokers lets its
+ * {@code EvictionPlanner} decide what all replicas forget, and which writes must wait.
+ */
+@NullMarked
+package io.millrace.partition.memory;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,65 @@
+package io.millrace.partition.replica;
+
+import io.millrace.raft.RaftFixtures;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import io.millrace.partition.memory.ProducerMemory;
+import org.junit.jupiter.api.AfterAll;
+import io.millrace.testing.Await;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionSettings;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import static org.assertj.core.api.Assertions.assertThat;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
+
+/** Tests evictions in running replicas. The test enforces the shares itself, with its own time. */
+@Tag("slow")
+class ProducerEvictionTest {
+    private static final ActorTestKit KIT = ActorTestKit.create("eviction", RaftFixtures.CONFIG);
+    private static final int PRODUCERS = 200;
+    private static final long SHARE_BYTES = 5_000;
+
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
+
+    @Test
+    void shareOfAFollowerMakesAllReplicasForgetTheSameProducers(@TempDir Path directory) {
+        try (ReplicaGroup group = new ReplicaGroup(KIT, directory, 1, PartitionSettings.DEFAULT, 1, 2, 3)) {
+            LeaderObserved elected = group.awaitLeader(0);
+            var leader = elected.leaderRef().orElseThrow();
+            int leaderId = elected.replica().brokerId();
+            int follower = leaderId % 3 + 1;
+            ProducerMemory memory = group.producerMemory(leaderId);
+            long startMillis = System.nanoTime() / 1_000_000;
+            for (int producer = 1; producer <= PRODUCERS; producer++) {
+                assertThat(group.produceAs(leader, producer, 0, 0, "a")).isInstanceOf(Produced.class);
+            }
+
+            memory.enforce(Map.of(follower, SHARE_BYTES), startMillis);
+            assertThat(group.produceAs(leader, 1_000, 0, 0, "new")).isInstanceOf(PartitionReply.ProducerStateFull.class);
+            assertThat(group.produceAs(leader, 1, 0, 1, "known")).isInstanceOf(Produced.class);
+            assertThat(group.produce(leader, "not idempotent")).isInstanceOf(Produced.class);
+
+            memory.enforce(Map.of(follower, SHARE_BYTES), startMillis + 3_600_000);
+            Await.until("the idle partition has shrunk", () -> memory.usedBytes() < SHARE_BYTES);
+            assertThat(group.produceAs(leader, 1_000, 0, 0, "new")).isInstanceOf(Produced.class);
+            Path files = directory.resolve("broker-" + follower).resolve(group.id(follower).group());
+            Await.untilAsserted(() -> assertThat(files.toFile().list()).as("a restart need not replay the evicted producers").anyMatch(name -> name.startsWith("producers-")));
+
+            group.stop(follower);
+            assertThat(group.producerMemory(follower).usedBytes()).isZero();
+            group.start(follower);
+            group.stop(leaderId);
+            var successor = group.awaitLeader(elected.term()).leaderRef().orElseThrow();
+            assertThat(group.produceAs(successor, 2, 0, 1, "evicted")).isInstanceOf(PartitionReply.SequenceRejected.class);
+            assertThat(((Produced) group.produceAs(successor, 1, 0, 1, "known")).baseOffset()).isEqualTo(PRODUCERS);
+            Await.untilAsserted(() -> assertThat(group.producerMemory(follower).usedBytes()).isEqualTo(group.producerMemory(follower % 3 + 1).usedBytes()));
+        }
+    }
+}
