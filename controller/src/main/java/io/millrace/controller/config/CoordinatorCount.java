@@ -17,6 +17,9 @@ public final class CoordinatorCount {
 
     public static final int MAX = 128;
 
+    /** The heap for which the limits of one coordinator of each kind are sized. */
+    private static final long HEAP_BYTES_PER_COORDINATOR = 128 << 20;
+
     /** The topics that the setting applies to. */
     public static final Set<String> TOPICS = Set.of(
             TopicName.GROUPS,
@@ -41,14 +44,17 @@ public final class CoordinatorCount {
 
     /**
      * Returns the fraction of its memory limits that a coordinator may use. The fractions of a broker's replicas add up
-     * to at most {@link #DEFAULT}. Followers count too, because a failover must be able to load the existing state.
+     * to at most {@link #DEFAULT}, and to less if the heap is below 1 GiB. Followers count too, because a failover must
+     * be able to load the existing state.
      */
-    public static double limitFraction(TopicMetadata topic, int partition) {
+    public static double limitFraction(TopicMetadata topic, int partition, long heapBytes) {
+        // Rounded, because some collectors report a little less than -Xmx.
+        long affordable = Math.max(1, Math.min(DEFAULT, Math.round((double) heapBytes / HEAP_BYTES_PER_COORDINATOR)));
         long mostReplicas = topic.replicas(partition).stream()
                 .mapToLong(broker -> IntStream.range(0, topic.partitionCount())
                         .filter(other -> topic.replicas(other).contains(broker))
                         .count())
-                .reduce(DEFAULT, Math::max);
-        return (double) DEFAULT / mostReplicas;
+                .reduce(affordable, Math::max);
+        return (double) affordable / mostReplicas;
     }
 }

@@ -361,7 +361,8 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     private void updateLimits() {
         limitFraction = metadata.metadata()
                 .topic(replica.topic())
-                .map(topic -> CoordinatorCount.limitFraction(topic, replica.partition()))
+                .map(topic -> CoordinatorCount.limitFraction(
+                        topic, replica.partition(), Runtime.getRuntime().maxMemory()))
                 .orElse(1.0);
         waits.setFraction(limitFraction);
         commands.backlog.setFraction(limitFraction);
