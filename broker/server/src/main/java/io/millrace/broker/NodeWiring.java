@@ -1,8 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.node.replicas.ProducerMemoryMonitor;
-import io.millrace.node.capacity.CapacityUsage;
-import io.millrace.partition.memory.ProducerMemory;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -19,6 +16,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.LoadReporter;
 import io.millrace.node.cluster.controller.MetadataReader;
@@ -30,6 +28,7 @@ import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.replicas.LocalReplicaHost;
+import io.millrace.node.replicas.ProducerMemoryMonitor;
 import io.millrace.node.replicas.ReplicaManager;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.LeaderDirectory;
@@ -47,6 +46,7 @@ import io.millrace.node.storage.DiskMonitor;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.Scrubber;
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
@@ -113,7 +113,7 @@ final class NodeWiring {
     private final ActorContext<?> context;
     private final ProcessResources resources;
     private final BrokerSettings settings;
-private final ProducerMemory producerMemory;
+    private final ProducerMemory producerMemory;
     private final ControllerProxy controllerProxy = new ControllerProxy(NodeWiring::monotonicMillis);
 
     /** Set by {@link #start}, before which no replica runs. */
@@ -132,11 +132,14 @@ private final ProducerMemory producerMemory;
 
         this.openLogs = new OpenLogs(resources.redoLog);
         this.caches = new CacheBudget(settings.cache());
-this.producerMemory = new ProducerMemory(settings.producerStateBytes());
-context.spawn(ProducerMemoryMonitor.create(settings.brokerId(), producerMemory, metadata, NodeWiring::monotonicMillis), "producer-memory");
+        this.producerMemory = new ProducerMemory(settings.producerStateBytes());
+        context.spawn(
+                ProducerMemoryMonitor.create(
+                        settings.brokerId(), producerMemory, metadata, NodeWiring::monotonicMillis),
+                "producer-memory");
         this.compaction = new CompactionScheduler(
                 settings.compaction(),
-                () -> diskReport.state().freeBytes() - settings.diskReserve().bytes(),
+                () -> settings.diskReserve().compactionBytes(diskReport.state().freeBytes()),
                 clocks::latestMillis);
         resources.metrics.registerCompaction(compaction);
         startDiskMonitors();
@@ -279,7 +282,9 @@ context.spawn(ProducerMemoryMonitor.create(settings.brokerId(), producerMemory, 
                 ledPartitions,
                 settings.raft(),
                 settings.log(),
-                caches, producerMemory, router,
+                caches,
+                producerMemory,
+                router,
                 resources.listeners.peers(),
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> liveSettings.get().reassignmentBytesPerSecond()),
@@ -378,7 +383,8 @@ context.spawn(ProducerMemoryMonitor.create(settings.brokerId(), producerMemory, 
         CapacityRegistry registry = resources.metrics.capacities();
         registry.register(controllerClient::usage);
         registry.register(inspection::usage);
-registry.register(() -> new CapacityUsage("producer_state_bytes", producerMemory.usedBytes(), producerMemory.budgetBytes(), "", 0));
+        registry.register(() -> new CapacityUsage(
+                "producer_state_bytes", producerMemory.usedBytes(), producerMemory.budgetBytes(), "", 0));
         registry.register(() -> PartitionShares.of(metadata.current()).usage());
         gateway.capacities().forEach(capacity -> registry.register(capacity::usage));
     }

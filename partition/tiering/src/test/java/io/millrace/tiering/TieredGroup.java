@@ -58,6 +58,7 @@ final class TieredGroup implements AutoCloseable {
     final List<String> written = new ArrayList<>();
 
     volatile boolean enabled;
+    volatile long uploadIntervalMillis;
     volatile boolean paused;
     volatile Retention localRetention = NOTHING;
     boolean isStoreShared = true;
@@ -101,7 +102,8 @@ final class TieredGroup implements AutoCloseable {
                 .logOf(id, partition);
         boolean restored = partition.sourceDirectory().isPresent();
         return enabled
-                ? Optional.of(new TieringPolicy(log, localRetention, 0, segmentBytes, paused, restored))
+                ? Optional.of(
+                        new TieringPolicy(log, localRetention, uploadIntervalMillis, segmentBytes, paused, restored))
                 : Optional.empty();
     }
 

@@ -240,6 +240,19 @@ class TieredPartitionTest {
     }
 
     @Test
+    void nearlyFullDiskUploadsAndDeletesTheActiveSegment() {
+        TieredGroup group = tiered(1);
+        group.localRetention = Retention.FOREVER;
+        group.write(1);
+        group.awaitUploaded(1);
+        group.uploadIntervalMillis = 3_600_000;
+        group.write(1);
+        group.disk(1).space(DiskSpace.LOW);
+        group.await(() -> assertThat(group.remote(1).localStartOffset()).isEqualTo(2));
+        awaitRecords(group, 1, 0);
+    }
+
+    @Test
     void rebuiltReplicaCopiesOnlyTheTailAndCanLead() throws IOException {
         TieredGroup group = tiered(1, 2, 3);
         int lost = group.follower();

@@ -38,7 +38,7 @@ public final class CompactedLog implements Closeable {
     public static final long WHEN_COMPLETED = Long.MIN_VALUE;
 
     static final int MAGIC = 0x4d52_4301;
-    static final int FRAME_HEADER_BYTES = 16;
+    public static final int FRAME_HEADER_BYTES = 16;
     static final int SLOT_BYTES = 28;
     static final int TRAILER_BYTES = 12;
 

@@ -44,7 +44,8 @@ final class AppendFilter {
      */
     Message apply(Message message, DiskSpace space, Log log) {
         if (message instanceof Message.InstallSnapshot install
-                && install.offset() < install.snapshot().compactedLog().sizeBytes()) {
+                && install.offset() < install.snapshot().compactedLog().sizeBytes()
+                && !(space.hasReserve() && completesCompactedLog(install))) {
             return new Message.InstallSnapshot(
                     install.from(), install.to(), install.term(), install.snapshot(), install.offset(), Payload.EMPTY);
         }
@@ -59,6 +60,15 @@ final class AppendFilter {
         LogPosition previous = mayReject || log.contains.test(request.previous()) ? request.previous() : log.start;
         return new Message.AppendRequest(
                 request.from(), request.to(), request.term(), previous, kept, request.commitIndex());
+    }
+
+    /**
+     * A snapshot replaces the follower's log, and may be its only way to free space. But the first chunks of a compacted
+     * log that turns out not to fit would occupy the reserve, so only a chunk that completes the file may use it.
+     */
+    private static boolean completesCompactedLog(Message.InstallSnapshot install) {
+        return install.offset() + install.chunk().sizeBytes()
+                >= install.snapshot().compactedLog().sizeBytes();
     }
 
     private List<Entry> withinReserve(Message.AppendRequest request, Log log) {

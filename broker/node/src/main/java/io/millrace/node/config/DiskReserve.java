@@ -21,6 +21,11 @@ public record DiskReserve(long bytes) {
         return bytes / 16;
     }
 
+    /** Returns the space that compaction may use. It stays above the floor, so that groups and queues can continue. */
+    public long compactionBytes(long freeBytes) {
+        return freeBytes - 2 * floorBytes();
+    }
+
     public DiskSpace nextState(DiskSpace before, long freeBytes) {
         long hysteresis = bytes / 8;
         if (freeBytes < floorBytes()) {

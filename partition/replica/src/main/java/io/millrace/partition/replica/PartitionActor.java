@@ -94,7 +94,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final ReplicaState state;
     private final ProducerStateManager producerState;
     private final ProducerEvictor evictor;
-private final WriteHandler writes;
+    private final WriteHandler writes;
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
     private final ReplicaCompaction compaction;
@@ -170,13 +170,13 @@ private final WriteHandler writes;
                 context.wallClockMillis());
 
         this.evictor = new ProducerEvictor(actor.getSelf(), state, raft, producerState, admission, context);
-this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
+        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
         this.writes = new WriteHandler(
                 state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
         this.reads = new ReadHandler(
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
-        this.compaction = new ReplicaCompaction(actor, state, raft);
+        this.compaction = new ReplicaCompaction(actor, state, raft, disk);
         this.tiering = new ReplicaTiering(actor, state, raft, context);
         this.reassignment = new ReassignmentTracker(state);
         this.leadershipTransfer =
@@ -264,7 +264,7 @@ this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observ
                 .onMessage(RaftEventHandler.OffsetLookedUp.class, handle(this::onOffsetLookedUp))
                 .onMessage(ProducerStateManager.Event.class, handle(this::onProducerStateEvent))
                 .onMessage(ProducerEvictor.Share.class, handle(evictor::onShare))
-.onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
+                .onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
@@ -285,7 +285,7 @@ this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observ
                 .onSignal(Terminated.class, terminated -> onRaftStopped("stopped"))
                 .onSignal(PostStop.class, signal -> {
                     state.stopServing();
-evictor.close();
+                    evictor.close();
                     compaction.cancel();
                     tiering.abandon();
                     return this;

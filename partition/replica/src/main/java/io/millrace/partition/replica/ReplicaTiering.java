@@ -125,7 +125,9 @@ final class ReplicaTiering {
                     owner.requestRound();
                 }
                 owner.setFutureTimestamps(state.futureTimestamps());
-                owner.next(logState(), policy, state.spec().retention(), nowMillis, monotonicMillis())
+                TieringPolicy effective =
+                        context.disk().space() == DiskSpace.NORMAL ? policy : policy.withoutUploadInterval();
+                owner.next(logState(), effective, state.spec().retention(), nowMillis, monotonicMillis())
                         .ifPresent(next -> start(owner, next));
             }
             policy.log().report(status());

@@ -117,7 +117,7 @@ final class RetentionEnforcer {
                             check.nowMillis())
                     .ifPresent(index -> expire(Math.min(offsetAfter(stored, index), offsetMax)));
         }
-        rollIfDue(segments.get(segments.size() - 1), check.nowMillis());
+        rollIfDue(segments, check.nowMillis());
         deleteSegments();
     }
 
@@ -301,22 +301,36 @@ final class RetentionEnforcer {
     }
 
     /**
-     * Starts a new segment if the active one is too old or holds only deleted records. Only the periodic check does
-     * this, so that frequent DeleteRecords requests do not create a file each.
+     * Starts a new segment if the active one is too old or holds only deleted records. On a nearly full disk, its age
+     * does not matter, only whether that frees space. Only the periodic check does this, so that frequent DeleteRecords
+     * requests do not create a file each.
      */
-    private void rollIfDue(SegmentSummary active, long nowMillis) {
+    private void rollIfDue(List<SegmentSummary> segments, long nowMillis) {
+        SegmentSummary active = segments.get(segments.size() - 1);
         long ageMillisMax = Math.min(
                 state.spec().segments().ageMillis(),
                 state.spec().compaction().map(CleaningPlan::halfOfMaxLag).orElse(Long.MAX_VALUE));
         if (ageMillisMax < Long.MAX_VALUE && nowMillis > 0 && activeSegmentAge.isUnknown(active)) {
             readFirstTimestamp(active, nowMillis);
         }
-        boolean isTooOld =
-                activeSegmentAge.update(active, nowMillis) >= ageMillisMax && disk.space() == DiskSpace.NORMAL;
+        boolean isTooOld = activeSegmentAge.update(active, nowMillis) >= ageMillisMax;
+        boolean isDue = disk.space() == DiskSpace.NORMAL ? isTooOld : rollFreesSpace(segments, active);
         boolean hasRecords = active.nextOffset() > active.baseOffset();
-        if (hasRecords && (isTooOld || active.nextOffset() <= state.logStartOffset())) {
+        if (hasRecords && (isDue || active.nextOffset() <= state.logStartOffset())) {
             raft.tell(RaftCommand.RollSegment.INSTANCE);
         }
+    }
+
+    /**
+     * Compaction and tiering free only sealed segments. They may be unable to, for example during an outage of the store.
+     * The active segment must therefore hold half of the log, so that a follower does not create a file at each check.
+     */
+    private boolean rollFreesSpace(List<SegmentSummary> segments, SegmentSummary active) {
+        return (state.spec().compaction().isPresent() || state.spec().tiering().isPresent())
+                && 2 * active.sizeBytes()
+                        >= segments.stream()
+                                .mapToLong(SegmentSummary::sizeBytes)
+                                .sum();
     }
 
     /** A failed read is repeated at the next check. */

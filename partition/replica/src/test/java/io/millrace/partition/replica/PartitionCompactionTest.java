@@ -36,8 +36,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
@@ -57,6 +59,7 @@ class PartitionCompactionTest {
     private final TestProbe<PartitionReply> replies = KIT.createTestProbe();
     private final AtomicLong now = new AtomicLong(10_000);
     private final AtomicLong spareBytes = new AtomicLong(1 << 30);
+    private final Map<Integer, DiskSpace> space = new ConcurrentHashMap<>();
     private final CompactionScheduler scheduler =
             new CompactionScheduler(new CompactionScheduler.Settings(1_024, 1 << 30), spareBytes::get, now::get);
 
@@ -72,7 +75,8 @@ class PartitionCompactionTest {
     private ReplicaGroup group(Integer... brokers) {
         ReplicaGroup group = new ReplicaGroup(
                 KIT,
-                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
+                broker -> Disk.in(
+                        directory.resolve("broker-" + broker), () -> space.getOrDefault(broker, DiskSpace.NORMAL)),
                 ReplicaGroup.STABLE_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
@@ -348,7 +352,7 @@ class PartitionCompactionTest {
     void failingRoundIsReportedUntilOneSucceeds() {
         try (ReplicaGroup group = group(1)) {
             spareBytes.set(0);
-            write(group, group.awaitLeader(0), "a=1", "a=2");
+            write(group, group.awaitLeader(0), "a=" + "x".repeat(600_000), "b=" + "x".repeat(600_000));
             checkUntil(group, 1, () -> {
                 group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
                 assertThat(scheduler.failingReplicas().get(group.id(1))).contains("disk-reserve");
@@ -377,6 +381,54 @@ class PartitionCompactionTest {
                             group.awaitLeader(leader.term()).leaderRef().orElseThrow(), "late"))
                     .as("the snapshot has the seal")
                     .isInstanceOf(PartitionReply.Fenced.class);
+        }
+    }
+
+    @Test
+    void fullDiskCompactsTheActiveSegmentWhateverTheDirtyRatio() {
+        try (ReplicaGroup group = group(1, 2, 3)) {
+            LeaderObserved leader = group.awaitLeader(0);
+            write(group, leader, "a=1", "b=1");
+            List.of(1, 2, 3).forEach(broker -> compact(group, broker, "0:a=1", "1:b=1"));
+            group.setCompaction(Optional.of(new CompactionPolicy(1_000, 0, Long.MAX_VALUE, 1)));
+            write(group, leader, "a=2");
+            for (int broker : List.of(1, 2, 3)) {
+                checkUntil(
+                        group, broker, () -> assertThat(read(group, broker, 0)).hasSize(3));
+            }
+
+            spareBytes.set(0);
+            space.putAll(Map.of(1, DiskSpace.LOW, 2, DiskSpace.EXHAUSTED, 3, DiskSpace.FULL));
+            for (int broker : List.of(1, 2, 3)) {
+                checkUntil(group, broker, () -> {
+                    assertThat(read(group, broker, 0)).containsExactly("1:b=1", "2:a=2");
+                    assertThat(files(group, broker))
+                            .filteredOn(name -> name.endsWith(".log"))
+                            .hasSize(1);
+                });
+            }
+        }
+    }
+
+    /** After its restart, the follower cannot compact by itself, because it does not know what is committed. */
+    @Test
+    void fullFollowerBehindTheLeadersLogAcceptsASmallCompactedLog() {
+        try (ReplicaGroup group = group(1, 2, 3)) {
+            LeaderObserved leader = group.awaitLeader(0);
+            int leaderId = leader.replica().brokerId();
+            int follower = leaderId % 3 + 1;
+            write(group, leader, "a=1", "a=2");
+            checkUntil(
+                    group, follower, () -> assertThat(read(group, follower, 0)).hasSize(2));
+            group.stop(follower);
+            write(group, leader, "a=3");
+            space.put(leaderId, DiskSpace.LOW); // so that it keeps no entries for the follower
+            compact(group, leaderId, "2:a=3");
+
+            space.put(follower, DiskSpace.EXHAUSTED);
+            group.start(follower);
+            checkUntil(
+                    group, follower, () -> assertThat(read(group, follower, 0)).containsExactly("2:a=3"));
         }
     }
 }

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import io.millrace.testing.Checkout;
 import io.millrace.testing.LoopDisk;
@@ -145,6 +148,8 @@ class DiskFaultTest {
             String large = cluster.write(randomLines(200, 75_000)).toString();
             run(cluster, "produce", "orders", "--file", FILE.toString());
             run(cluster, "produce", "bulk", "--file", large);
+            run(cluster, "topic", "create", "prices", "-p", "1", "-r", "3");
+            overwriteTenKeys(cluster, "prices");
             String id = run(
                     cluster,
                     "produce",
@@ -176,6 +181,9 @@ class DiskFaultTest {
             awaitFreed(cluster, "bulk");
             run(cluster, "topic", "delete", "reminders");
             awaitFreed(cluster, "__scheduler_payloads");
+            awaitFreed(cluster, "prices");
+            assertThat(run(cluster, "consume", "prices", "--until-end").lines().count())
+                    .isEqualTo(10);
 
             // Another program takes the last byte.
             for (int broker : BROKERS) {
@@ -207,6 +215,19 @@ class DiskFaultTest {
 
             cluster.awaitReady(1);
             assertThat(run(cluster, "consume", "file", "--until-end")).isEqualTo(Files.readString(FILE));
+        }
+    }
+
+    /** Makes a topic compacted, and writes 20 MB, all of which stay in the active segment. */
+    private static void overwriteTenKeys(ProcessCluster cluster, String topic) {
+        try (MillraceClient client = cluster.client();
+                var producer = client.newProducer(ProducerSettings.DEFAULT)) {
+            client.admin().alterTopic(topic, Map.of("cleanup.policy", "compact"), List.of());
+            List<String> values = randomLines(200, 75_000).lines().toList();
+            for (int i = 0; i < values.size(); i++) {
+                producer.send(ProducerRecord.of(topic, Bytes.utf8("key-" + i % 10), Bytes.utf8(values.get(i))))
+                        .join();
+            }
         }
     }
 

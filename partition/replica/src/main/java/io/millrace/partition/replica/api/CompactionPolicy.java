@@ -9,5 +9,9 @@ package io.millrace.partition.replica.api;
  * @param maxLagMillis the age at which a record is compacted regardless of {@code minDirtyRatio}
  * @param minDirtyRatio the uncompacted share of the log, from 0 to 1, at which compaction starts
  */
-public record CompactionPolicy(
-        long deleteRetentionMillis, long minLagMillis, long maxLagMillis, double minDirtyRatio) {}
+public record CompactionPolicy(long deleteRetentionMillis, long minLagMillis, long maxLagMillis, double minDirtyRatio) {
+    /** Returns the policy for a disk that is nearly full. The lags and the retention are promises to consumers. */
+    public CompactionPolicy withoutDirtyRatio() {
+        return new CompactionPolicy(deleteRetentionMillis, minLagMillis, maxLagMillis, 0);
+    }
+}

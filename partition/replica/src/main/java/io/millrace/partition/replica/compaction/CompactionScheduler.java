@@ -36,16 +36,6 @@ public final class CompactionScheduler {
      */
     public record Settings(long keyTableBytes, long bytesPerSecond) {}
 
-    /** Thrown instead of starting a round whose result might not fit on the disk. */
-    static final class InsufficientSpaceException extends IOException {
-        private static final long serialVersionUID = 1;
-
-        InsufficientSpaceException(long neededBytes, long spareBytes) {
-            super("the round may need " + neededBytes + " bytes, but only " + Math.max(0, spareBytes)
-                    + " bytes are free above disk-reserve. Free some disk space");
-        }
-    }
-
     private final Executor thread =
             new ThreadPoolExecutor(0, 1, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), task -> {
                 Thread cleaner = new Thread(task, "millrace-log-cleaner");
@@ -62,7 +52,7 @@ public final class CompactionScheduler {
     final Map<ReplicaId, String> errors = new ConcurrentHashMap<>();
 
     /**
-     * @param spareBytes the disk space that a round may use
+     * @param spareBytes the disk space that a round may use at the moment; may be negative
      * @param latestMillis the time in epoch milliseconds, which may be too late but must not be too early
      */
     public CompactionScheduler(Settings settings, LongSupplier spareBytes, LongSupplier latestMillis) {
@@ -109,10 +99,7 @@ public final class CompactionScheduler {
     }
 
     private boolean run(SegmentedLog log, CleaningPlan plan, CompletableFuture<?> result) throws IOException {
-        long spare = spareBytes.getAsLong();
-        if (spare < plan.inputBytes()) {
-            throw new InsufficientSpaceException(plan.inputBytes(), spare);
-        }
+
         int keysMax = Math.toIntExact(Math.max(1, settings.keyTableBytes() / KeyTable.BYTES_PER_KEY));
         boolean installed =
                 LogCleaner.clean(log, plan, keysMax, new Throttle(result)).isPresent();
@@ -171,6 +158,11 @@ public final class CompactionScheduler {
                 }
             }
             throw new CancellationException();
+        }
+
+        @Override
+        public long spareBytes() {
+            return spareBytes.getAsLong();
         }
 
         @Override

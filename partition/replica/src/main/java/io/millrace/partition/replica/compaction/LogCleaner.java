@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 public final class LogCleaner {
     private static final int READ_BYTES = 256 << 10;
 
+    /** A result of this size needs no spare space, like the snapshot that any deletion of segments writes first. */
+    private static final int SMALL_RESULT_BYTES = 1 << 20;
+
     /** The environment of a round. */
     public interface Control {
         /** Called for each batch that is read or written. May block to throttle the round, or throw to cancel it. */
@@ -39,11 +42,21 @@ public final class LogCleaner {
 
         /** Returns the time from which the retention of new tombstones is measured. It must not be too early. */
         long nowMillis();
+
+        /** Returns the disk space that the round may use from now on. */
+        default long spareBytes() {
+            return Long.MAX_VALUE;
+        }
     }
 
     private interface FrameVisitor {
         /** Returns whether to continue. */
         boolean visit(Frame frame) throws IOException;
+    }
+
+    private interface ResultVisitor {
+        /** @param resultBytes the size of the result up to and including this frame */
+        void visit(Frame frame, long resultBytes) throws IOException;
     }
 
     private final SegmentedLog log;
@@ -59,6 +72,7 @@ public final class LogCleaner {
 
     private long endOffset;
     private boolean keptTombstone;
+    private long resultBytes;
 
     private LogCleaner(SegmentedLog log, CleaningPlan plan, Control control, @Nullable CompactedLog previous) {
         this.log = log;
@@ -78,6 +92,7 @@ public final class LogCleaner {
      *
      * @param keysMax the capacity of the key table, at least 1. If it fills up, the next round continues there.
      * @return the new compacted log, or empty if there were no records or the log was replaced during the round
+     * @throws IOException also if the result does not fit into {@link Control#spareBytes}
      * @throws io.millrace.raft.log.EntriesUnavailableException if the log was truncated, reset or closed
      */
     public static Optional<CompactedLogSummary> clean(SegmentedLog log, CleaningPlan plan, int keysMax, Control control)
@@ -91,6 +106,7 @@ public final class LogCleaner {
             if (round.endOffset == round.startOffset) {
                 return Optional.empty();
             }
+            round.checkResultFits(keys);
             CompactedLogSummary result = round.copy(keys, new CompactedLogWriter(pending, round.startOffset));
             return store.installIfUnchanged(pending) ? Optional.of(result) : Optional.empty();
         }
@@ -120,7 +136,37 @@ public final class LogCleaner {
         return keys;
     }
 
+    /**
+     * Measures the result without writing it, unless even the whole input would fit. A round that cannot finish would
+     * otherwise fill the disk at every check, and leaders would reject records each time.
+     */
+    private void checkResultFits(KeyTable keys) throws IOException {
+        if (plan.inputBytes() > control.spareBytes()) {
+            scanResult(keys, (frame, bytes) -> requireSpace(bytes, bytes));
+        }
+    }
+
     private CompactedLogSummary copy(KeyTable keys, CompactedLogWriter writer) throws IOException {
+        scanResult(keys, (frame, bytes) -> {
+            requireSpace(bytes, frame.batch().sizeInBytes()); // Producers use the same disk meanwhile.
+            writer.append(frame.batch(), frame.tombstoneMillis());
+            control.onProgress(frame.batch().sizeInBytes());
+        });
+        return writer.finish(cleanOffset, control.nowMillis());
+    }
+
+    private void requireSpace(long totalBytes, long unwrittenBytes) throws IOException {
+        long spareBytes = control.spareBytes();
+        if (totalBytes > SMALL_RESULT_BYTES && unwrittenBytes > spareBytes) {
+            throw new IOException(
+                    "the compacted records need at least " + totalBytes + " bytes, but only " + Math.max(0, spareBytes)
+                            + " bytes are free above an eighth of disk-reserve. Free some disk space");
+        }
+    }
+
+    /** Visits the frames of the new compacted log. */
+    private void scanResult(KeyTable keys, ResultVisitor visitor) throws IOException {
+        resultBytes = 0;
         scan(startOffset, endOffset, frame -> {
             keptTombstone = false;
             RecordBatch batch = frame.batch();
@@ -131,12 +177,11 @@ public final class LogCleaner {
             }
             // The last batch stays even if it is empty, so that a consumer's position reaches the end of the file.
             if ((batch.recordCount() > 0 && !batch.isControl()) || batch.nextOffset() == endOffset) {
-                writer.append(batch, tombstoneMillis(frame));
-                control.onProgress(batch.sizeInBytes());
+                resultBytes += CompactedLog.FRAME_HEADER_BYTES + batch.sizeInBytes();
+                visitor.visit(new Frame(batch, tombstoneMillis(frame)), resultBytes);
             }
             return true;
         });
-        return writer.finish(cleanOffset, control.nowMillis());
     }
 
     /** Returns whether the batch's records can replace and be replaced by others. */

@@ -12,6 +12,8 @@ import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.cache.ReplicaLog.StableFiles;
+import io.millrace.raft.log.storage.Disk;
+import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.runtime.RaftCommand;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -69,6 +71,7 @@ public final class ReplicaCompaction {
     private final ActorContext<ReplicaMessage> actor;
     private final Replica replica;
     private final ActorRef<RaftCommand> raft;
+    private final Disk disk;
     private @Nullable CompactionCheck lastCheck;
     private @Nullable CompletableFuture<Boolean> work;
 
@@ -78,10 +81,12 @@ public final class ReplicaCompaction {
     /** The latest observed offset whose markers a majority has fsynced. */
     private long flushedStableOffset;
 
-    public ReplicaCompaction(ActorContext<ReplicaMessage> actor, Replica replica, ActorRef<RaftCommand> raft) {
+    public ReplicaCompaction(
+            ActorContext<ReplicaMessage> actor, Replica replica, ActorRef<RaftCommand> raft, Disk disk) {
         this.actor = actor;
         this.replica = replica;
         this.raft = raft;
+        this.disk = disk;
         actor.getSystem()
                 .eventStream()
                 .tell(new EventStream.Subscribe<>(
@@ -119,6 +124,7 @@ public final class ReplicaCompaction {
             long stableIndex = Math.min(files.stableIndex(), replica.quorumFlushedIndex());
             long stableOffset = updateFlushedStableOffset();
             replica.compactionPolicy()
+                    .map(policy -> disk.space() == DiskSpace.NORMAL ? policy : policy.withoutDirtyRatio())
                     .flatMap(policy -> CleaningPlan.of(
                             log,
                             policy,

@@ -27,6 +27,11 @@ public record TieringPolicy(
     /** An object is built in memory, so this also bounds the memory of an upload. */
     private static final int OBJECT_BYTES_MAX = 16 << 20;
 
+    /** Returns the policy for a disk that is nearly full, where waiting records keep their segment from being deleted. */
+    public TieringPolicy withoutUploadInterval() {
+        return new TieringPolicy(log, localRetention, 0, segmentBytes, paused, restored);
+    }
+
     public int objectBytes() {
         return (int) Math.min(segmentBytes, OBJECT_BYTES_MAX);
     }

@@ -342,16 +342,32 @@ class LogCleanerTest {
     }
 
     @Test
-    void schedulerSkipsARoundThatMightNotFitOnTheDisk() throws IOException {
-        partition.appendSegment("a=1 a=2");
+    void roundNeedsSpaceOnlyForItsResult() throws IOException {
+        for (int i = 0; i < 4; i++) {
+            partition.appendSegment("key" + i % 2 + "=" + "x".repeat(750_000));
+        }
         CleaningPlan plan = partition.plan().orElseThrow();
-        AtomicLong spare = new AtomicLong(plan.inputBytes() - 1);
+        AtomicLong spare = new AtomicLong(1_400_000);
         var scheduler = new CompactionScheduler(new CompactionScheduler.Settings(1024, 1 << 30), spare::get, () -> 1);
         assertThatThrownBy(scheduler.clean(partition.log, plan)::join).hasMessageContaining("disk-reserve");
-        spare.incrementAndGet();
+        spare.set(1_600_000);
         assertThat(scheduler.clean(partition.log, plan).join()).isTrue();
         assertThat(scheduler.rounds()).isEqualTo(1);
         assertThat(scheduler.failures()).isEqualTo(1);
+    }
+
+    @Test
+    void roundLeavesNoFileIfTheDiskFillsUpMeanwhile() throws IOException {
+        partition.appendSegment("a=" + "x".repeat(900_000));
+        partition.appendSegment("b=" + "x".repeat(900_000));
+        List<String> before = partition.storage.list();
+        AtomicLong spare = new AtomicLong(1 << 30);
+        var scheduler = new CompactionScheduler(
+                new CompactionScheduler.Settings(1024, 1 << 30), () -> spare.getAndSet(0), () -> 1);
+
+        assertThatThrownBy(scheduler.clean(partition.log, partition.plan().orElseThrow())::join)
+                .hasMessageContaining("disk-reserve");
+        assertThat(partition.storage.list()).isEqualTo(before);
     }
 
     @Test
