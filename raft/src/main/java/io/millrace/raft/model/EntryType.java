@@ -58,7 +58,7 @@ public enum EntryType {
             case 6 -> TIME;
             case 7 -> MANIFEST;
             case 8 -> SEAL;
-case 9 -> EVICTION;
+            case 9 -> EVICTION;
             default -> throw new IllegalArgumentException("unknown entry type code " + code);
         };
     }

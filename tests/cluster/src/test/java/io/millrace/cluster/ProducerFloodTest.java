@@ -1,22 +1,19 @@
 package io.millrace.cluster;
 
-import io.millrace.testing.Await;
-import org.junit.jupiter.api.Test;
-import java.nio.ByteBuffer;
-import java.util.List;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.Map;
-import java.util.ArrayList;
-import java.nio.file.Path;
-import io.millrace.client.MillraceClient;
-import org.junit.jupiter.api.Tag;
-import java.io.IOException;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.client.MillraceClient;
+import io.millrace.testing.Await;
 import java.io.DataInputStream;
+import java.io.IOException;
 import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.message.ProduceRequestData;
 import org.apache.kafka.common.protocol.ApiKeys;
@@ -27,6 +24,9 @@ import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.ProduceRequest;
 import org.apache.kafka.common.requests.ProduceResponse;
 import org.apache.kafka.common.requests.RequestHeader;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Real brokers with small heaps, and many idempotent Kafka producers that each write once to every partition. */
 @Tag("slow")
@@ -36,20 +36,23 @@ class ProducerFloodTest {
 
     @Test
     void followerWithLittleMemorySlowsOnlyNewProducers(@TempDir Path directory) throws Exception {
-        try (ProcessCluster cluster = new ProcessCluster(directory, 2, id -> "")) {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3, id -> "")) {
             cluster.start(1);
             cluster.start(2, "-Xmx128m -Dmillrace.producer-state-heap-percent=1");
-            cluster.awaitReady(1);
-            cluster.awaitReady(2);
-            List<Integer> partitions = createTopic(cluster, 60, 2);
+            cluster.start(3);
+            List.of(1, 2, 3).forEach(cluster::awaitReady);
+            List<Integer> partitions = createTopic(cluster, 60, 3);
             try (Socket leader = connect(cluster)) {
                 writeWithRetries(leader, 0, 0, partitions);
                 long producer = 1;
                 while (!write(leader, producer, 0, partitions).containsValue(Errors.REQUEST_TIMED_OUT)) {
-                    assertThat(++producer).as("producers before the first refusal").isLessThan(5_000);
+                    assertThat(++producer)
+                            .as("producers before the first refusal")
+                            .isLessThan(5_000);
                 }
 
-                assertThat(write(leader, producer - 1, 1, partitions).values()).doesNotContain(Errors.REQUEST_TIMED_OUT);
+                assertThat(write(leader, producer - 1, 1, partitions).values())
+                        .doesNotContain(Errors.REQUEST_TIMED_OUT);
                 assertThat(cluster.get(2, "/metrics").orElseThrow().body()).contains("producer_state_bytes");
             }
         }
@@ -68,7 +71,8 @@ class ProducerFloodTest {
                 for (int producer = 1; producer <= producers; producer++) {
                     writeWithRetries(leader, producer, 0, partitions);
                     if (producer % 500 == 0) {
-                        System.out.printf("%d producers after %.0f s%n", producer, (System.nanoTime() - startNanos) / 1e9);
+                        System.out.printf(
+                                "%d producers after %.0f s%n", producer, (System.nanoTime() - startNanos) / 1e9);
                     }
                 }
             }
@@ -79,7 +83,10 @@ class ProducerFloodTest {
             try (Socket leader = connect(cluster)) {
                 writeWithRetries(leader, producers, 0, partitions);
             }
-            assertThat(cluster.administer("consume", TOPIC, "-p", "7", "--until-end").out().lines().count())
+            assertThat(cluster.administer("consume", TOPIC, "-p", "7", "--until-end")
+                            .out()
+                            .lines()
+                            .count())
                     .as("the retry after the restart is recognized")
                     .isEqualTo(producers);
             assertThat(cluster.log(1)).doesNotContain("OutOfMemoryError");
@@ -91,7 +98,10 @@ class ProducerFloodTest {
         try (MillraceClient client = cluster.client()) {
             client.admin().createTopic(TOPIC, partitions, replicas);
         }
-        return IntStream.range(0, partitions).filter(partition -> cluster.awaitLeader(TOPIC, partition) == 1).boxed().toList();
+        return IntStream.range(0, partitions)
+                .filter(partition -> cluster.awaitLeader(TOPIC, partition) == 1)
+                .boxed()
+                .toList();
     }
 
     private static Socket connect(ProcessCluster cluster) throws IOException {
@@ -109,22 +119,28 @@ class ProducerFloodTest {
     }
 
     /** Writes one record to each partition, and returns the errors by partition. */
-    private static Map<Integer, Errors> write(Socket socket, long producer, int sequence, List<Integer> partitions) throws IOException {
+    private static Map<Integer, Errors> write(Socket socket, long producer, int sequence, List<Integer> partitions)
+            throws IOException {
         var topic = new ProduceRequestData.TopicProduceData().setName(TOPIC);
         for (int partition : partitions) {
             var record = new SimpleRecord(System.currentTimeMillis(), new byte[] {'x'});
-            topic.partitionData().add(new ProduceRequestData.PartitionProduceData().setIndex(partition)
-                    .setRecords(MemoryRecords.withIdempotentRecords(Compression.NONE, producer, (short) 0, sequence, record)));
+            topic.partitionData()
+                    .add(new ProduceRequestData.PartitionProduceData()
+                            .setIndex(partition)
+                            .setRecords(MemoryRecords.withIdempotentRecords(
+                                    Compression.NONE, producer, (short) 0, sequence, record)));
         }
         var data = new ProduceRequestData().setAcks((short) -1).setTimeoutMs(50_000);
         data.topicData().add(topic);
         var header = new RequestHeader(ApiKeys.PRODUCE, VERSION, "flood", 1);
         ByteBuffer request = new ProduceRequest(data, VERSION).serializeWithHeader(header);
         ByteBuffer frame = ByteBuffer.allocate(Integer.BYTES + request.remaining());
-        socket.getOutputStream().write(frame.putInt(request.remaining()).put(request).array());
+        socket.getOutputStream()
+                .write(frame.putInt(request.remaining()).put(request).array());
 
         var in = new DataInputStream(socket.getInputStream());
-        var response = (ProduceResponse) AbstractResponse.parseResponse(ByteBuffer.wrap(in.readNBytes(in.readInt())), header);
+        var response =
+                (ProduceResponse) AbstractResponse.parseResponse(ByteBuffer.wrap(in.readNBytes(in.readInt())), header);
         return response.data().responses().iterator().next().partitionResponses().stream()
                 .filter(result -> result.errorCode() != 0)
                 .collect(Collectors.toMap(result -> result.index(), result -> Errors.forCode(result.errorCode())));

@@ -148,7 +148,8 @@ public final class BrokerCatalog {
                     durations(ofMinutes(1), ofDays(3_650)).asInt(),
                     "producer.id.expiration.ms"),
             define("partition.cache-size", STATIC, bytes(0, 1L << 30)),
-            define("cache-heap-percent", STATIC, ints(0, 90)), define("producer-state-heap-percent", STATIC, ints(1, 50)),
+            define("cache-heap-percent", STATIC, ints(0, 90)),
+            define("producer-state-heap-percent", STATIC, ints(1, 50)),
             define(
                     "retention-time",
                     DYNAMIC,

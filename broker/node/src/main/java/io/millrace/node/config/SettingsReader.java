@@ -92,7 +92,8 @@ final class SettingsReader {
                 LogSettings.DEFAULT.withSegmentBytes(config.bytes("segment-size")),
                 new CacheBudget.Limits(
                         config.bytes("partition.cache-size"),
-                        Runtime.getRuntime().maxMemory() / 100 * config.integer("cache-heap-percent")), Runtime.getRuntime().maxMemory() / 100 * config.integer("producer-state-heap-percent"),
+                        Runtime.getRuntime().maxMemory() / 100 * config.integer("cache-heap-percent")),
+                Runtime.getRuntime().maxMemory() / 100 * config.integer("producer-state-heap-percent"),
                 raft(frameBytes),
                 partition(requestBytesMax, frameBytes),
                 new Retention(config.limit("retention-time"), config.limit("max-storage-size")),

@@ -1,20 +1,21 @@
 package io.millrace.node.replicas;
 
-import akka.actor.typed.javadsl.AbstractBehavior;
-import io.millrace.partition.memory.ProducerMemory;
-import akka.actor.typed.javadsl.ActorContext;
-import java.time.Duration;
-import io.millrace.raft.transport.PeerMessaging;
-import io.millrace.controller.metadata.FeatureRange;
-import akka.actor.typed.javadsl.Behaviors;
-import io.millrace.common.serialization.JacksonSerializable;
 import akka.actor.typed.Behavior;
-import java.util.Map;
-import java.util.HashMap;
-import io.millrace.common.serialization.SerialName;
-import io.millrace.controller.quorum.MetadataView;
-import java.util.function.LongSupplier;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
+import io.millrace.common.serialization.JacksonSerializable;
+import io.millrace.common.serialization.SerialName;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.partition.memory.ProducerMemory;
+import io.millrace.raft.transport.PeerMessaging;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.LongSupplier;
+
 /**
  * An actor that enforces the {@link ProducerMemory} budgets of all brokers on the partitions that this broker leads.
  *
@@ -48,14 +49,20 @@ public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemory
     /** The shares of the brokers that are over their budgets, including this one. */
     private final Map<Integer, ReceivedShare> shares = new HashMap<>();
 
-    public static Behavior<Command> create(int brokerId, ProducerMemory memory, MetadataView metadata, LongSupplier monotonicMillis) {
+    public static Behavior<Command> create(
+            int brokerId, ProducerMemory memory, MetadataView metadata, LongSupplier monotonicMillis) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(Check.INSTANCE, CHECK_INTERVAL);
             return new ProducerMemoryMonitor(context, brokerId, memory, metadata, monotonicMillis);
         }));
     }
 
-    private ProducerMemoryMonitor(ActorContext<Command> context, int brokerId, ProducerMemory memory, MetadataView metadata, LongSupplier monotonicMillis) {
+    private ProducerMemoryMonitor(
+            ActorContext<Command> context,
+            int brokerId,
+            ProducerMemory memory,
+            MetadataView metadata,
+            LongSupplier monotonicMillis) {
         super(context);
         this.brokerId = brokerId;
         this.memory = memory;
@@ -67,7 +74,10 @@ public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemory
 
     @Override
     public Receive<Command> createReceive() {
-        return newReceiveBuilder().onMessage(BrokerShare.class, this::onShare).onMessageEquals(Check.INSTANCE, this::onCheck).build();
+        return newReceiveBuilder()
+                .onMessage(BrokerShare.class, this::onShare)
+                .onMessageEquals(Check.INSTANCE, this::onCheck)
+                .build();
     }
 
     private Behavior<Command> onShare(BrokerShare share) {

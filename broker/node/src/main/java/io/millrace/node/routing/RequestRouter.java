@@ -266,8 +266,13 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             // The API has admitted the request, so one of the two brokers is about to learn of a new role.
             fail(request, ClusterError.BrokerNotReady.ROLE_CHANGING);
         } else if (reply instanceof PartitionReply.ProducerStateFull) {
-            fail(request, new RequestError.Overloaded("the producer state of " + target + " is above its share of a broker's memory; retry later," + " reuse producers, or raise the heap or millrace.producer-state-heap-percent", 0));
-} else if (reply instanceof PartitionReply.DiskFull) {
+            fail(
+                    request,
+                    new RequestError.Overloaded(
+                            "the producer state of " + target + " is above its share of a broker's memory; retry later,"
+                                    + " reuse producers, or raise the heap or millrace.producer-state-heap-percent",
+                            0));
+        } else if (reply instanceof PartitionReply.DiskFull) {
             fail(request, new PartitionError.DiskFull(target.topic(), target.partition()));
         } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {
             fail(

@@ -1,7 +1,8 @@
 package io.millrace.partition.memory;
 
-import java.util.ArrayDeque;
 import io.millrace.partition.producer.Eviction;
+import java.util.ArrayDeque;
+
 /** The offset before which all records have been committed for at least a fixed time. Pure, and not thread-safe. */
 final class AgedOffset {
     /** The number of samples within that time, which sets the precision and bounds the memory. */

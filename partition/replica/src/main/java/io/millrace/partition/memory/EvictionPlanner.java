@@ -1,13 +1,14 @@
 package io.millrace.partition.memory;
 
-import java.util.Set;
 import io.millrace.partition.producer.Eviction;
-import java.util.EnumSet;
-import io.millrace.partition.producer.StateGrowth;
-import java.util.function.LongUnaryOperator;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.StateGrowth;
 import io.millrace.partition.producer.TransactionIndex;
+import java.util.EnumSet;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.LongUnaryOperator;
+
 /**
  * The decisions of a leader whose producer state is above its share, in one term. It evicts the oldest state, but never
  * recent state. If that is not enough, it refuses the writes that would add more. Pure, and not thread-safe.
@@ -47,8 +48,10 @@ public final class EvictionPlanner {
     public Plan plan(ProducerState state, long shareBytes, long monotonicMillis) {
         long allowedBytes = allowedBytes(shareBytes);
         TransactionIndex transactions = state.transactions();
-        long retryOffset = offsetToEvict(state.retryBytes(), allowedBytes, state::evictableRetryBytes, retries.at(monotonicMillis));
-        long markerOffset = offsetToEvict(transactions.heapBytes(), allowedBytes, transactions::evictableBytes, markers.at(monotonicMillis));
+        long retryOffset = offsetToEvict(
+                state.retryBytes(), allowedBytes, state::evictableRetryBytes, retries.at(monotonicMillis));
+        long markerOffset = offsetToEvict(
+                transactions.heapBytes(), allowedBytes, transactions::evictableBytes, markers.at(monotonicMillis));
 
         Set<StateGrowth> refused = EnumSet.noneOf(StateGrowth.class);
         if (state.retryBytes() - state.evictableRetryBytes(retryOffset) > allowedBytes) {

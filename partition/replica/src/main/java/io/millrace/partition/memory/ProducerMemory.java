@@ -1,12 +1,13 @@
 package io.millrace.partition.memory;
 
-import java.util.Set;
-import java.util.List;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Map;
-import java.util.stream.LongStream;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.LongStream;
+
 /**
  * The budget for the producer state of all replicas of a broker, leaders and followers. A replica's state has two parts,
  * one for retries and one for transactions. They can be evicted at different ages, so each gets a share of its own.
@@ -59,7 +60,10 @@ public final class ProducerMemory {
         if (excessBytes <= 0) {
             return UNLIMITED;
         }
-        long[] sizes = accounts.stream().flatMapToLong(account -> LongStream.of(account.retryBytes, account.transactionBytes)).sorted().toArray();
+        long[] sizes = accounts.stream()
+                .flatMapToLong(account -> LongStream.of(account.retryBytes, account.transactionBytes))
+                .sorted()
+                .toArray();
         long remainingBytes = Math.max(0, budgetBytes - excessBytes);
         for (int i = 0; i < sizes.length; i++) {
             long equalBytes = remainingBytes / (sizes.length - i);

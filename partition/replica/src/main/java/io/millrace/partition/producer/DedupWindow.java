@@ -202,7 +202,9 @@ final class DedupWindow {
     }
 
     private boolean isTooOld(Mark now) {
-        return first < now.evictionOffset() || now.end() - first > bounds.records() || now.millis() - millis[slot(first)] > bounds.millis();
+        return first < now.evictionOffset()
+                || now.end() - first > bounds.records()
+                || now.millis() - millis[slot(first)] > bounds.millis();
     }
 
     int size() {

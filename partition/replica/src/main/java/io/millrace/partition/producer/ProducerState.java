@@ -1,17 +1,16 @@
 package io.millrace.partition.producer;
 
-import java.util.EnumSet;
-import java.util.Set;
-import java.util.EnumSet;
 import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -64,7 +63,7 @@ public final class ProducerState {
 
         record TimeUpdate(long index, LogTime time) implements LogUpdate {}
 
-record EvictionUpdate(long index, Eviction eviction) implements LogUpdate {}
+        record EvictionUpdate(long index, Eviction eviction) implements LogUpdate {}
 
         record DigestUpdate(long index, long term, Digest digest) implements LogUpdate {
             /**
@@ -118,7 +117,7 @@ record EvictionUpdate(long index, Eviction eviction) implements LogUpdate {}
     private boolean missingHashes;
 
     private long committed;
-private long lastEvictionIndex;
+    private long lastEvictionIndex;
 
     private final NavigableMap<Long, Seal> uncommittedSeals = new TreeMap<>();
     private Seal seal = Seal.NONE;
@@ -260,7 +259,7 @@ private long lastEvictionIndex;
             transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
         } else if (update instanceof LogUpdate.EvictionUpdate evicting) {
             onEviction(evicting.index(), evicting.eviction());
-} else if (update instanceof LogUpdate.LogStartUpdate start) {
+        } else if (update instanceof LogUpdate.LogStartUpdate start) {
             logStart.onAppended(start.index(), start.offset());
         } else if (update instanceof LogUpdate.SealUpdate sealed) {
             uncommittedSeals.put(sealed.index(), sealed.seal());
@@ -311,7 +310,7 @@ private long lastEvictionIndex;
     /** Rolls back the entries from {@code fromIndex} on. */
     public void onTruncated(long fromIndex) {
         logStart.onTruncated(fromIndex);
-lastEvictionIndex = Math.min(lastEvictionIndex, fromIndex - 1);
+        lastEvictionIndex = Math.min(lastEvictionIndex, fromIndex - 1);
         uncommittedSeals.tailMap(fromIndex, true).clear();
         producers.onTruncated(fromIndex);
         transactions.onTruncated(fromIndex);

@@ -1,20 +1,19 @@
 package io.millrace.partition.producer;
 
 import io.millrace.partition.producer.ProducerStateEntry.BatchMetadata;
-import java.util.LinkedList;
-import java.util.Deque;
-import java.util.Deque;
-import java.util.function.ToLongFunction;
-import java.util.function.Predicate;
 import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
+import java.util.LinkedList;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongPredicate;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,16 +54,34 @@ public final class ProducerTable {
      * @param ordinal the position of the producer's latest batch among all batches
      * @param history all of its batches, or empty if it has only one
      */
-    private record TrackedProducer(long id, long ordinal, short epoch, int baseSequence, int recordCount, long baseOffset,
-            int duplicateCount, List<BatchMetadata> history) {
+    private record TrackedProducer(
+            long id,
+            long ordinal,
+            short epoch,
+            int baseSequence,
+            int recordCount,
+            long baseOffset,
+            int duplicateCount,
+            List<BatchMetadata> history) {
         static TrackedProducer of(long id, long ordinal, ProducerStateEntry state) {
             BatchMetadata newest = state.newest();
-            return new TrackedProducer(id, ordinal, state.epoch(), newest.baseSequence(), newest.recordCount(), newest.baseOffset(),
-                    newest.duplicateCount(), state.batches().size() == 1 ? List.of() : state.batches());
+            return new TrackedProducer(
+                    id,
+                    ordinal,
+                    state.epoch(),
+                    newest.baseSequence(),
+                    newest.recordCount(),
+                    newest.baseOffset(),
+                    newest.duplicateCount(),
+                    state.batches().size() == 1 ? List.of() : state.batches());
         }
 
         ProducerStateEntry state() {
-            return new ProducerStateEntry(epoch, history.isEmpty() ? List.of(new BatchMetadata(baseSequence, recordCount, baseOffset, duplicateCount)) : history);
+            return new ProducerStateEntry(
+                    epoch,
+                    history.isEmpty()
+                            ? List.of(new BatchMetadata(baseSequence, recordCount, baseOffset, duplicateCount))
+                            : history);
         }
 
         long nextOffset() {
@@ -86,7 +103,7 @@ public final class ProducerTable {
     private record MarksUndo(long index, List<Mark> before) {}
 
     private final int producersMax;
-    
+
     // The same producers in two orders. Maps would take more memory than the producers themselves.
     private final ArrayList<TrackedProducer> byId = new ArrayList<>();
     private final ArrayList<TrackedProducer> byOrdinal = new ArrayList<>();
@@ -209,7 +226,9 @@ public final class ProducerTable {
     }
 
     private boolean isEvictable(TrackedProducer tracked, long offset) {
-        return tracked.nextOffset() <= offset && !Idempotence.isInternal(tracked.id()) && !inTransaction.test(tracked.id());
+        return tracked.nextOffset() <= offset
+                && !Idempotence.isInternal(tracked.id())
+                && !inTransaction.test(tracked.id());
     }
 
     private void removeAll(long index, Predicate<TrackedProducer> isRemoved) {
@@ -299,8 +318,8 @@ public final class ProducerTable {
     public ProducerTable committedCopy() {
         ProducerTable copy = new ProducerTable(producersMax);
         copy.byId.addAll(byId);
-copy.byOrdinal.addAll(byOrdinal);
-copy.heapBytes = heapBytes;
+        copy.byOrdinal.addAll(byOrdinal);
+        copy.heapBytes = heapBytes;
         copy.nextOrdinal = nextOrdinal;
         copy.internalProducers = internalProducers;
         copy.marks = marks;
@@ -313,7 +332,8 @@ copy.heapBytes = heapBytes;
     /** Serializes the table, without proposed batches or a checksum. See {@link #fromBytes}. */
     public byte[] toBytes() {
         return ProducerTableFormat.write(new ProducerTableFormat.Content(
-                byOrdinal.stream().map(tracked -> Map.entry(tracked.id(), tracked.state()))
+                byOrdinal.stream()
+                        .map(tracked -> Map.entry(tracked.id(), tracked.state()))
                         .toList(),
                 marks.stream()
                         .map(mark -> new Mark(
@@ -343,16 +363,15 @@ copy.heapBytes = heapBytes;
             if (table.find(producer.getKey()) != null || latest < table.latestOffset()) {
                 throw new IllegalArgumentException("producer " + producer.getKey() + " is out of order");
             }
-            table.set(producer.getKey(), TrackedProducer.of(producer.getKey(), table.nextOrdinal++, producer.getValue()));
+            table.set(
+                    producer.getKey(), TrackedProducer.of(producer.getKey(), table.nextOrdinal++, producer.getValue()));
         }
         return table;
     }
 
     /** Returns the base offset of the latest tracked batch, or -1 if there is none. */
     private long latestOffset() {
-        return byOrdinal.isEmpty()
-                ? -1
-                : byOrdinal.get(byOrdinal.size() - 1).baseOffset();
+        return byOrdinal.isEmpty() ? -1 : byOrdinal.get(byOrdinal.size() - 1).baseOffset();
     }
 
     private @Nullable TrackedProducer find(long producerId) {

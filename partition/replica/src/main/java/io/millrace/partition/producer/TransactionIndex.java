@@ -38,7 +38,8 @@ public final class TransactionIndex {
     private static final int ABORT_HEAP_BYTES = 40;
 
     /** An uncommitted entry's effect. Exactly one of the three values is present. */
-    private record Pending(long index, @Nullable TransactionUpdate update, @Nullable LogTime time, @Nullable Eviction eviction) {}
+    private record Pending(
+            long index, @Nullable TransactionUpdate update, @Nullable LogTime time, @Nullable Eviction eviction) {}
 
     /** The committed producers, least recently updated first. */
     private Map<Long, TransactionalProducer> committed = new LinkedHashMap<>();
@@ -242,7 +243,11 @@ public final class TransactionIndex {
 
     /** Returns the part of {@link #heapBytes} that an eviction with this {@link Eviction#markerOffset} would free. */
     public long evictableBytes(long offset) {
-        return PRODUCER_HEAP_BYTES * committed.values().stream().takeWhile(state -> state.lastOffset() < offset).filter(state -> !state.isOpen()).count();
+        return PRODUCER_HEAP_BYTES
+                * committed.values().stream()
+                        .takeWhile(state -> state.lastOffset() < offset)
+                        .filter(state -> !state.isOpen())
+                        .count();
     }
 
     // Serialization

@@ -1,23 +1,24 @@
 package io.millrace.partition.replica;
 
-import java.util.Set;
-import io.millrace.partition.replica.recovery.ProducerStateManager;
-import io.millrace.partition.replica.produce.WriteAdmission;
-import java.util.List;
-import io.millrace.partition.memory.ProducerMemory;
-import org.jspecify.annotations.Nullable;
 import akka.actor.typed.ActorRef;
-import io.millrace.raft.model.EntryType;
-import io.millrace.raft.runtime.RaftCommand;
-import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.hosting.ReplicaContext;
-import io.millrace.raft.model.Payload;
+import io.millrace.partition.memory.EvictionPlanner;
+import io.millrace.partition.memory.ProducerMemory;
+import io.millrace.partition.replica.produce.WriteAdmission;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.ProducerStateManager;
+import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.TopicName;
 import io.millrace.raft.membership.Membership;
-import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.model.Payload;
+import io.millrace.raft.runtime.RaftCommand;
+import java.util.List;
+import java.util.Set;
 import java.util.function.LongSupplier;
-import io.millrace.partition.memory.EvictionPlanner;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The part of a replica that reports the size of its producer state to the broker's {@link ProducerMemory}. On a leader,
  * it also carries out the plans of an {@link EvictionPlanner}.
@@ -39,8 +40,13 @@ final class ProducerEvictor {
     /** The commit index at the last proposal. A leader that cannot commit must not keep proposing. */
     private long proposedAtIndex;
 
-    ProducerEvictor(ActorRef<ReplicaMessage> self, ReplicaState state, ActorRef<RaftCommand> raft,
-            ProducerStateManager producerState, WriteAdmission admission, ReplicaContext context) {
+    ProducerEvictor(
+            ActorRef<ReplicaMessage> self,
+            ReplicaState state,
+            ActorRef<RaftCommand> raft,
+            ProducerStateManager producerState,
+            WriteAdmission admission,
+            ReplicaContext context) {
         this.state = state;
         this.raft = raft;
         this.producerState = producerState;
@@ -77,7 +83,11 @@ final class ProducerEvictor {
         admission.refuse(TopicName.isInternal(state.id().topic()) ? Set.of() : plan.refused());
         if (plan.eviction().isPresent() && proposedAtIndex != state.commitIndex()) {
             proposedAtIndex = state.commitIndex();
-            raft.tell(new RaftCommand.Propose(state.term(), WriteHandler.NO_PROPOSAL, EntryType.EVICTION, Payload.wrap(plan.eviction().get().toBytes())));
+            raft.tell(new RaftCommand.Propose(
+                    state.term(),
+                    WriteHandler.NO_PROPOSAL,
+                    EntryType.EVICTION,
+                    Payload.wrap(plan.eviction().get().toBytes())));
         }
     }
 

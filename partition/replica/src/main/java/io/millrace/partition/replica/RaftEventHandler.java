@@ -32,7 +32,8 @@ final class RaftEventHandler {
 
     /** The parts of the replica that follow the log and the role. */
     record Listeners(
-            ProducerStateManager producerState, ProducerEvictor evictor,
+            ProducerStateManager producerState,
+            ProducerEvictor evictor,
             WriteHandler writes,
             ReadHandler reads,
             RetentionEnforcer retention,
@@ -48,7 +49,7 @@ final class RaftEventHandler {
 
     private final ProducerStateManager producerState;
     private final ProducerEvictor evictor;
-private final WriteHandler writes;
+    private final WriteHandler writes;
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
     private final ReplicaTiering tiering;
@@ -67,7 +68,7 @@ private final WriteHandler writes;
         this.queue = queue;
         this.producerState = listeners.producerState();
         this.evictor = listeners.evictor();
-this.writes = listeners.writes();
+        this.writes = listeners.writes();
         this.reads = listeners.reads();
         this.retention = listeners.retention();
         this.tiering = listeners.tiering();
@@ -97,7 +98,7 @@ this.writes = listeners.writes();
             reads.onReadIndex(read.readId(), read.outcome());
         } else if (event instanceof RaftEvent.MembershipCommitted committed) {
             reassignment.onMembershipCommitted(committed.membership());
-evictor.onMembershipCommitted(committed.membership());
+            evictor.onMembershipCommitted(committed.membership());
         } else if (event instanceof RaftEvent.CaughtUp) {
             writes.propose();
         } else if (event instanceof RaftEvent.MembersInSync members) {
@@ -112,7 +113,7 @@ evictor.onMembershipCommitted(committed.membership());
 
     /** Continues the work that waits for the producer state to be loaded. */
     void onProducerStateAdvanced() {
-evictor.onCommitted();
+        evictor.onCommitted();
         state.publishOffsets();
         retention.onCommitted();
         tiering.onCommitted();
@@ -168,7 +169,7 @@ evictor.onCommitted();
         state.setOffsets(new LogOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
         state.offsets().onCommitted(index);
         producerState.onSnapshotInstalled(snapshot);
-evictor.onCommitted();
+        evictor.onCommitted();
         state.startFrom(snapshot);
         state.skipRecordsThatAreNotStored();
         state.quorumFlush().onTruncated(0);
@@ -186,7 +187,7 @@ evictor.onCommitted();
         producerState.onCommitted(committed.index());
         state.publishOffsets();
         writes.onCommitted(committed.index());
-evictor.onCommitted();
+        evictor.onCommitted();
         retention.onCommitted();
         tiering.onCommitted();
         serveIfReady();
@@ -213,7 +214,7 @@ evictor.onCommitted();
         leadership.withdrawLoad();
         producerState.abandonProposed();
         writes.onRoleChanged();
-evictor.onRoleChanged();
+        evictor.onRoleChanged();
         reads.rejectAll();
         retention.abandonProposed();
         tiering.abandon();

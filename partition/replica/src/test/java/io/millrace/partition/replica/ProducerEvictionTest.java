@@ -1,20 +1,21 @@
 package io.millrace.partition.replica;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import io.millrace.partition.memory.ProducerMemory;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.raft.RaftFixtures;
+import io.millrace.testing.Await;
 import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import io.millrace.partition.memory.ProducerMemory;
-import org.junit.jupiter.api.AfterAll;
-import io.millrace.testing.Await;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.replica.api.PartitionSettings;
-import java.util.Map;
-import org.junit.jupiter.api.Tag;
-import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import static org.assertj.core.api.Assertions.assertThat;
-import io.millrace.partition.replica.api.PartitionReply.Produced;
 
 /** Tests evictions in running replicas. The test enforces the shares itself, with its own time. */
 @Tag("slow")
@@ -42,24 +43,32 @@ class ProducerEvictionTest {
             }
 
             memory.enforce(Map.of(follower, SHARE_BYTES), startMillis);
-            assertThat(group.produceAs(leader, 1_000, 0, 0, "new")).isInstanceOf(PartitionReply.ProducerStateFull.class);
+            assertThat(group.produceAs(leader, 1_000, 0, 0, "new"))
+                    .isInstanceOf(PartitionReply.ProducerStateFull.class);
             assertThat(group.produceAs(leader, 1, 0, 1, "known")).isInstanceOf(Produced.class);
             assertThat(group.produce(leader, "not idempotent")).isInstanceOf(Produced.class);
 
             memory.enforce(Map.of(follower, SHARE_BYTES), startMillis + 3_600_000);
             Await.until("the idle partition has shrunk", () -> memory.usedBytes() < SHARE_BYTES);
             assertThat(group.produceAs(leader, 1_000, 0, 0, "new")).isInstanceOf(Produced.class);
-            Path files = directory.resolve("broker-" + follower).resolve(group.id(follower).group());
-            Await.untilAsserted(() -> assertThat(files.toFile().list()).as("a restart need not replay the evicted producers").anyMatch(name -> name.startsWith("producers-")));
+            Path files = directory
+                    .resolve("broker-" + follower)
+                    .resolve(group.id(follower).group());
+            Await.untilAsserted(() -> assertThat(files.toFile().list())
+                    .as("a restart need not replay the evicted producers")
+                    .anyMatch(name -> name.startsWith("producers-")));
 
             group.stop(follower);
             assertThat(group.producerMemory(follower).usedBytes()).isZero();
             group.start(follower);
             group.stop(leaderId);
             var successor = group.awaitLeader(elected.term()).leaderRef().orElseThrow();
-            assertThat(group.produceAs(successor, 2, 0, 1, "evicted")).isInstanceOf(PartitionReply.SequenceRejected.class);
-            assertThat(((Produced) group.produceAs(successor, 1, 0, 1, "known")).baseOffset()).isEqualTo(PRODUCERS);
-            Await.untilAsserted(() -> assertThat(group.producerMemory(follower).usedBytes()).isEqualTo(group.producerMemory(follower % 3 + 1).usedBytes()));
+            assertThat(group.produceAs(successor, 2, 0, 1, "evicted"))
+                    .isInstanceOf(PartitionReply.SequenceRejected.class);
+            assertThat(((Produced) group.produceAs(successor, 1, 0, 1, "known")).baseOffset())
+                    .isEqualTo(PRODUCERS);
+            Await.untilAsserted(() -> assertThat(group.producerMemory(follower).usedBytes())
+                    .isEqualTo(group.producerMemory(follower % 3 + 1).usedBytes()));
         }
     }
 }

@@ -1,6 +1,5 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.memory.ProducerMemory;
 import static io.millrace.raft.RaftFixtures.TIMEOUT;
 import static io.millrace.raft.RaftFixtures.batch;
 import static io.millrace.raft.RaftFixtures.batchOf;
@@ -10,6 +9,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.producer.DedupBounds;
@@ -100,7 +100,7 @@ public final class ReplicaGroup implements AutoCloseable {
 
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
     private final Map<Integer, ProducerMemory> producerMemories = new ConcurrentHashMap<>();
-private long requestId;
+    private long requestId;
 
     public ReplicaGroup(
             ActorTestKit kit, Path directory, long topicId, PartitionSettings settings, Integer... brokers) {
@@ -231,7 +231,8 @@ private long requestId;
                 ledPartitions,
                 raft,
                 logSettings,
-                new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)), producerMemory(broker),
+                new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
+                producerMemory(broker),
                 new Network(broker),
                 PeerTransport.NONE,
                 new ElectionLimiter(),

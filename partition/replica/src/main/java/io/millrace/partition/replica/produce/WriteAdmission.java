@@ -1,7 +1,5 @@
 package io.millrace.partition.replica.produce;
 
-import io.millrace.partition.producer.StateGrowth;
-import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.ContentHash;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.DuplicateRecord;
@@ -10,6 +8,8 @@ import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.SequencePolicy;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.producer.StateGrowth;
 import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
@@ -43,7 +43,7 @@ public final class WriteAdmission {
 
     private final LongSupplier producerExpiryMillis;
     private boolean numbered;
-private Set<StateGrowth> refused = Set.of();
+    private Set<StateGrowth> refused = Set.of();
     /** The last log time that this leader proposed. It may not be in the log yet. */
     private long lastProposedTimeMillis = Long.MIN_VALUE;
 
@@ -74,7 +74,9 @@ private Set<StateGrowth> refused = Set.of();
                     ? new WriteVerdict.Append(nextOffset, List.of())
                     : new WriteVerdict.ImportRefused();
         }
-        if (!refused.isEmpty() && !first.isControl() && !Collections.disjoint(refused, producerState.get().growthBy(batch, first.isTransactional()))) {
+        if (!refused.isEmpty()
+                && !first.isControl()
+                && !Collections.disjoint(refused, producerState.get().growthBy(batch, first.isTransactional()))) {
             return new WriteVerdict.Rejected(SequenceVerdict.StateFull.STATE_FULL);
         }
         numbered |= first.hasProducer();

@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.recovery;
 
-import io.millrace.partition.producer.Eviction;
 import io.millrace.partition.producer.Digest;
+import io.millrace.partition.producer.Eviction;
 import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
@@ -42,8 +42,9 @@ final class LoggedWrites {
                 found.add(new LogUpdate.TimeUpdate(
                         entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
             } else if (entry.type() == EntryType.EVICTION) {
-found.add(new LogUpdate.EvictionUpdate(entry.index(), Eviction.fromBytes(entry.payload().toByteArray())));
-} else if (entry.type() == EntryType.TRUNCATE_PREFIX) {
+                found.add(new LogUpdate.EvictionUpdate(
+                        entry.index(), Eviction.fromBytes(entry.payload().toByteArray())));
+            } else if (entry.type() == EntryType.TRUNCATE_PREFIX) {
                 found.add(new LogUpdate.LogStartUpdate(
                         entry.index(), PrefixTruncation.decode(entry.payload()).offset()));
             }

@@ -259,7 +259,7 @@ public final class ProducerStateManager {
             load(state().lastIndexOnDisk(), log().startSnapshot()); // the log was truncated in the meantime
         } else {
             state().restore(snapshot.state(), snapshot.index());
-updatePeak();
+            updatePeak();
             continueReplay();
             listener.onProgress();
         }
@@ -297,7 +297,7 @@ updatePeak();
         }
         state().replay(found.writes(), found.lastIndex());
         bytesSinceSaved += found.sizeBytes();
-updatePeak();
+        updatePeak();
         continueReplay();
         listener.onProgress();
     }

@@ -106,7 +106,8 @@ class ReplicaSerializerTest {
                 new PartitionReply.DiskFull(2),
                 new PartitionReply.NotEnoughReplicas(2, 1, 3),
                 new PartitionReply.RemoteReadFailed(2, true, "missing"),
-                new PartitionReply.Fenced(2), new PartitionReply.ProducerStateFull(2),
+                new PartitionReply.Fenced(2),
+                new PartitionReply.ProducerStateFull(2),
                 new PartitionCommand.SealPartition(1, 2, 3, 4, replies.getRef()),
                 new PartitionReply.ReplicaFailed(1, "kaputt: ü"));
     }
