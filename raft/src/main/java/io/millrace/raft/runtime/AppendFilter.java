@@ -63,8 +63,9 @@ final class AppendFilter {
     }
 
     /**
-     * A snapshot replaces the follower's log, and may be its only way to free space. But the first chunks of a compacted
-     * log that turns out not to fit would occupy the reserve, so only a chunk that completes the file may use it.
+     * A snapshot replaces the follower's log, and may be its only way to free space. But the first chunks of a
+     * compacted log that turns out not to fit would occupy the reserve, so only a chunk that completes the file may use
+     * it.
      */
     private static boolean completesCompactedLog(Message.InstallSnapshot install) {
         return install.offset() + install.chunk().sizeBytes()

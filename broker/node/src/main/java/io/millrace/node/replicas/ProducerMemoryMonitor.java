@@ -19,8 +19,8 @@ import java.util.function.LongSupplier;
 /**
  * An actor that enforces the {@link ProducerMemory} budgets of all brokers on the partitions that this broker leads.
  *
- * <p>Only a leader can evict producer state, but the broker that lacks memory may be a follower. A broker therefore sends
- * its share to all others for as long as it is over its budget.
+ * <p>Only a leader can evict producer state, but the broker that lacks memory may be a follower. A broker therefore
+ * sends its share to all others for as long as it is over its budget.
  */
 public final class ProducerMemoryMonitor extends AbstractBehavior<ProducerMemoryMonitor.Command> {
     private static final String SERVICE = "producer-memory";

@@ -71,8 +71,8 @@ public final class EvictionPlanner {
     }
 
     /**
-     * Returns the lowest offset that frees enough, or as much as is possible up to {@code offsetMax}. It frees an eighth
-     * of the share in advance, so that not every new producer needs a log entry.
+     * Returns the lowest offset that frees enough, or as much as is possible up to {@code offsetMax}. It frees an
+     * eighth of the share in advance, so that not every new producer needs a log entry.
      */
     private static long offsetToEvict(long heldBytes, long allowedBytes, LongUnaryOperator freedAt, long offsetMax) {
         if (heldBytes <= allowedBytes) {

@@ -9,8 +9,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
 
 /**
- * The budget for the producer state of all replicas of a broker, leaders and followers. A replica's state has two parts,
- * one for retries and one for transactions. They can be evicted at different ages, so each gets a share of its own.
+ * The budget for the producer state of all replicas of a broker, leaders and followers. A replica's state has two
+ * parts, one for retries and one for transactions. They can be evicted at different ages, so each gets a share of its
+ * own.
  *
  * <p>Thread-safe. While no broker is over its budget, the cost does not depend on the number of replicas.
  */

@@ -20,8 +20,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a replica that reports the size of its producer state to the broker's {@link ProducerMemory}. On a leader,
- * it also carries out the plans of an {@link EvictionPlanner}.
+ * The part of a replica that reports the size of its producer state to the broker's {@link ProducerMemory}. On a
+ * leader, it also carries out the plans of an {@link EvictionPlanner}.
  */
 final class ProducerEvictor {
     /** The partition's current share, which the replica's actor must pass to {@link #onShare}. */

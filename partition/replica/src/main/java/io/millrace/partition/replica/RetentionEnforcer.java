@@ -322,8 +322,9 @@ final class RetentionEnforcer {
     }
 
     /**
-     * Compaction and tiering free only sealed segments. They may be unable to, for example during an outage of the store.
-     * The active segment must therefore hold half of the log, so that a follower does not create a file at each check.
+     * Compaction and tiering free only sealed segments. They may be unable to, for example during an outage of the
+     * store. The active segment must therefore hold half of the log, so that a follower does not create a file at each
+     * check.
      */
     private boolean rollFreesSpace(List<SegmentSummary> segments, SegmentSummary active) {
         return (state.spec().compaction().isPresent() || state.spec().tiering().isPresent())

@@ -27,7 +27,9 @@ public record TieringPolicy(
     /** An object is built in memory, so this also bounds the memory of an upload. */
     private static final int OBJECT_BYTES_MAX = 16 << 20;
 
-    /** Returns the policy for a disk that is nearly full, where waiting records keep their segment from being deleted. */
+    /**
+     * Returns the policy for a disk that is nearly full, where waiting records keep their segment from being deleted.
+     */
     public TieringPolicy withoutUploadInterval() {
         return new TieringPolicy(log, localRetention, 0, segmentBytes, paused, restored);
     }
