@@ -44,7 +44,8 @@ final class AppendFilter {
      */
     Message apply(Message message, DiskSpace space, Log log) {
         if (message instanceof Message.InstallSnapshot install
-                && install.offset() < install.snapshot().compactedLog().sizeBytes()) {
+                && install.offset() < install.snapshot().compactedLog().sizeBytes()
+                && !(space.hasReserve() && completesCompactedLog(install))) {
             return new Message.InstallSnapshot(
                     install.from(), install.to(), install.term(), install.snapshot(), install.offset(), Payload.EMPTY);
         }
@@ -61,6 +62,16 @@ final class AppendFilter {
                 request.from(), request.to(), request.term(), previous, kept, request.commitIndex());
     }
 
+    /**
+     * A snapshot replaces the follower's log, and may be its only way to free space. But the first chunks of a
+     * compacted log that turns out not to fit would occupy the reserve, so only a chunk that completes the file may use
+     * it.
+     */
+    private static boolean completesCompactedLog(Message.InstallSnapshot install) {
+        return install.offset() + install.chunk().sizeBytes()
+                >= install.snapshot().compactedLog().sizeBytes();
+    }
+
     private List<Entry> withinReserve(Message.AppendRequest request, Log log) {
         if (request.commitIndex() <= log.lastIndex) {
             request.entries().stream()
@@ -74,7 +85,7 @@ final class AppendFilter {
 
     private boolean usesReserve(Entry entry) {
         return switch (entry.type()) {
-            case NOOP, CONFIGURATION, TRUNCATE_PREFIX, MANIFEST, SEAL -> true;
+            case NOOP, CONFIGURATION, TRUNCATE_PREFIX, MANIFEST, SEAL, EVICTION -> true;
             case DIGEST, TIME -> false;
             case DATA -> recordsUseReserve.test(entry.payload());
         };

@@ -59,6 +59,7 @@ final class AkkaOverlay {
                 s.decompressedBytesMax(),
                 s.log(),
                 s.cache(),
+                s.producerStateBytes(),
                 s.raft(),
                 s.partition(),
                 s.retention(),

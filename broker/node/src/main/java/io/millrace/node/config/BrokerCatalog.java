@@ -149,6 +149,7 @@ public final class BrokerCatalog {
                     "producer.id.expiration.ms"),
             define("partition.cache-size", STATIC, bytes(0, 1L << 30)),
             define("cache-heap-percent", STATIC, ints(0, 90)),
+            define("producer-state-heap-percent", STATIC, ints(1, 50)),
             define(
                     "retention-time",
                     DYNAMIC,

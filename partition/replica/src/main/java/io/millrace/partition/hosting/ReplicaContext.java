@@ -1,5 +1,6 @@
 package io.millrace.partition.hosting;
 
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.routing.PeerRouter;
@@ -18,6 +19,7 @@ import java.util.function.LongSupplier;
  * The resources shared by all replicas of a broker. {@link RaftContext} describes most of them.
  *
  * @param ledPartitions the partitions that this broker leads, with their load
+ * @param producerMemory the budget for the producer state of all replicas
  */
 public record ReplicaContext(
         Disk disk,
@@ -26,6 +28,7 @@ public record ReplicaContext(
         RaftSettings raft,
         LogSettings log,
         CacheBudget caches,
+        ProducerMemory producerMemory,
         PeerRouter peers,
         PeerTransport connections,
         ElectionLimiter electionLimiter,
@@ -42,6 +45,7 @@ public record ReplicaContext(
                 raft,
                 settings,
                 caches,
+                producerMemory,
                 peers,
                 connections,
                 electionLimiter,

@@ -9,6 +9,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.producer.DedupBounds;
@@ -99,6 +100,7 @@ public final class ReplicaGroup implements AutoCloseable {
     ReassignmentThrottle throttle = new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED);
 
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
+    private final Map<Integer, ProducerMemory> producerMemories = new ConcurrentHashMap<>();
     private long requestId;
 
     public ReplicaGroup(
@@ -218,6 +220,11 @@ public final class ReplicaGroup implements AutoCloseable {
         reconfigure(flush, retention, dedup);
     }
 
+    /** Returns a broker's budget, which has no effect until a test enforces a share. */
+    ProducerMemory producerMemory(int broker) {
+        return producerMemories.computeIfAbsent(broker, id -> new ProducerMemory(0));
+    }
+
     public void start(int broker) {
         ReplicaContext context = new ReplicaContext(
                 disks.apply(broker),
@@ -226,6 +233,7 @@ public final class ReplicaGroup implements AutoCloseable {
                 raft,
                 logSettings,
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
+                producerMemory(broker),
                 new Network(broker),
                 PeerTransport.NONE,
                 new ElectionLimiter(),

@@ -8,6 +8,8 @@ import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.SequencePolicy;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.producer.StateGrowth;
 import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
@@ -41,6 +43,7 @@ public final class WriteAdmission {
 
     private final LongSupplier producerExpiryMillis;
     private boolean numbered;
+    private Set<StateGrowth> refused = Set.of();
     /** The last log time that this leader proposed. It may not be in the log yet. */
     private long lastProposedTimeMillis = Long.MIN_VALUE;
 
@@ -71,6 +74,11 @@ public final class WriteAdmission {
                     ? new WriteVerdict.Append(nextOffset, List.of())
                     : new WriteVerdict.ImportRefused();
         }
+        if (!refused.isEmpty()
+                && !first.isControl()
+                && !Collections.disjoint(refused, producerState.get().growthBy(batch, first.isTransactional()))) {
+            return new WriteVerdict.Rejected(SequenceVerdict.StateFull.STATE_FULL);
+        }
         numbered |= first.hasProducer();
         if (byContent && !digestStarted) {
             millis = wallClockMillis.getAsLong();
@@ -91,6 +99,11 @@ public final class WriteAdmission {
             addToDigest(batch, contents, append.duplicates(), nextOffset);
         }
         return verdict;
+    }
+
+    /** Sets the kinds of write that are refused from now on, because a broker has no memory for their state. */
+    public void refuse(Set<StateGrowth> kinds) {
+        refused = kinds;
     }
 
     boolean isMarkerWithoutRecords(Produce request) {
