@@ -16,6 +16,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.LoadReporter;
 import io.millrace.node.cluster.controller.MetadataReader;
@@ -28,6 +29,7 @@ import io.millrace.node.config.LiveSettings;
 import io.millrace.node.replicas.BrokerTiering;
 import io.millrace.node.replicas.LocalReplicaHost;
 import io.millrace.node.replicas.OrphanedReplicaCleaner;
+import io.millrace.node.replicas.ProducerMemoryMonitor;
 import io.millrace.node.replicas.ReplicaManager;
 import io.millrace.node.routing.InspectionService;
 import io.millrace.node.routing.LeaderDirectory;
@@ -45,6 +47,7 @@ import io.millrace.node.storage.DiskMonitor;
 import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.hosting.ReplicaContext;
 import io.millrace.partition.hosting.Scrubber;
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
@@ -112,6 +115,7 @@ final class NodeWiring {
     private final ActorContext<?> context;
     private final ProcessResources resources;
     private final BrokerSettings settings;
+    private final ProducerMemory producerMemory;
     private final ControllerProxy controllerProxy = new ControllerProxy(NodeWiring::monotonicMillis);
 
     /** Set by {@link #start}, before which no replica runs. */
@@ -132,12 +136,23 @@ final class NodeWiring {
         this.orphans =
                 new OrphanedReplicaCleaner(resources.dataDirectory.path(), settings.brokerId(), metadata, openLogs);
         this.caches = new CacheBudget(settings.cache());
+        this.producerMemory = new ProducerMemory(settings.producerStateBytes());
+        context.spawn(
+                ProducerMemoryMonitor.create(
+                        settings.brokerId(), producerMemory, metadata, NodeWiring::monotonicMillis),
+                "producer-memory");
         this.compaction = new CompactionScheduler(
                 settings.compaction(),
-                () -> diskReport.state().freeBytes() - settings.diskReserve().bytes(),
+                () -> settings.diskReserve().compactionBytes(diskReport.state().freeBytes()),
                 clocks::latestMillis);
         resources.metrics.registerCompaction(compaction);
         startDiskMonitors();
+        // On a full disk, followers drop records and never acknowledge them. Those records would fill a window, and
+        // block the entries that may use the disk's reserve.
+        resources
+                .listeners
+                .peers()
+                .announceWindows(() -> diskReport.space().followersAcceptRecords() ? caches.unflushedBytesMax() : 0);
         this.leaderDirectory = context.spawn(LeaderDirectory.create(settings.brokerId(), leaders), "leader-directory");
         LeaderDirectory.connect(leaderDirectory, PeerMessaging.of(system));
         this.replicas = new LocalReplicaHost(
@@ -282,6 +297,7 @@ final class NodeWiring {
                 settings.raft(),
                 settings.log(),
                 caches,
+                producerMemory,
                 router,
                 resources.listeners.peers(),
                 new ElectionLimiter(),
@@ -381,6 +397,8 @@ final class NodeWiring {
         CapacityRegistry registry = resources.metrics.capacities();
         registry.register(controllerClient::usage);
         registry.register(inspection::usage);
+        registry.register(() -> new CapacityUsage(
+                "producer_state_bytes", producerMemory.usedBytes(), producerMemory.budgetBytes(), "", 0));
         registry.register(() -> PartitionShares.of(metadata.current()).usage());
         gateway.capacities().forEach(capacity -> registry.register(capacity::usage));
     }

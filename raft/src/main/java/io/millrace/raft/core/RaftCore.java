@@ -2,6 +2,7 @@ package io.millrace.raft.core;
 
 import io.millrace.raft.leader.LeaderState;
 import io.millrace.raft.leader.RaftStatus;
+import io.millrace.raft.leader.ReplicationFlow;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.CommandResult;
@@ -77,7 +78,7 @@ public final class RaftCore {
      *     configuration, which must be the same on all members
      * @param hardState the state that this member last persisted
      * @param terms the indexes and terms of the entries on disk; the core takes ownership of this object
-     * @param random the source of election timeouts and of request ids that differ between restarts
+     * @param random the source of election timeouts, incarnations, and request ids that differ between restarts
      */
     public RaftCore(
             NodeId self,
@@ -107,7 +108,7 @@ public final class RaftCore {
                 hardState.term());
         this.state = new RaftState(self, settings, hardState, log, random, nowMillis);
         this.reconfiguration = new Reconfiguration(state, rules);
-        this.rebuild = new ReplicaRebuild(state, settings, reconfiguration);
+        this.rebuild = new ReplicaRebuild(state, settings, reconfiguration, random);
         this.election = new Election(state, reconfiguration, rebuild);
         this.followerReplication = new FollowerReplication(state, rebuild);
         this.leaderReplication = new LeaderReplication(state, settings, reconfiguration);
@@ -228,6 +229,8 @@ public final class RaftCore {
             reads.onLeadershipConfirmed(response);
         } else if (message instanceof RebuildRequest request) {
             rebuild.onRebuildRequest(request);
+        } else if (message instanceof Message.Superseded notice) {
+            rebuild.onSuperseded(notice);
         } else if (message instanceof ReadIndexRequest request) {
             reads.onReadIndexRequest(request);
         } else if (message instanceof ReadIndexResponse response) {
@@ -464,6 +467,12 @@ public final class RaftCore {
         return isQuiesced()
                 ? quiescence.reachableVoters().size()
                 : leadership.countInSyncVoters(index, state.nowMillis());
+    }
+
+    /** See {@link LeaderState#flowTo}. Only a leader that is not quiesced has a flow. */
+    public ReplicationFlow flowTo(NodeId member) {
+        LeaderState leadership = state.leadership();
+        return leadership == null || isQuiesced() ? ReplicationFlow.NONE : leadership.flowTo(member, state.nowMillis());
     }
 
     /** See {@link LeaderState#forEachVoter}. Does nothing on a member that is not the leader. */

@@ -68,7 +68,7 @@ public final class LeaderState {
         this.noOpIndex = nextIndex;
         this.planner = new ConfChangePlanner(self, settings, peers);
         for (NodeId peer : others(membership)) {
-            peers.put(peer, new Progress(membership.incarnationOf(peer), nextIndex, nowMillis));
+            peers.put(peer, Progress.of(peer, membership, nextIndex, nowMillis));
         }
     }
 
@@ -92,7 +92,7 @@ public final class LeaderState {
         membership = changed;
         reads.onMembershipChanged();
         for (NodeId peer : others(changed)) {
-            peers.computeIfAbsent(peer, p -> new Progress(changed.incarnationOf(peer), log.lastIndex() + 1, nowMillis));
+            peers.computeIfAbsent(peer, p -> Progress.of(p, changed, log.lastIndex() + 1, nowMillis));
         }
     }
 
@@ -266,6 +266,14 @@ public final class LeaderState {
                     log.lastIndex(),
                     settings.appendBytesMax()));
         }
+    }
+
+    /** Returns the replication to a member, or {@link ReplicationFlow#NONE} if it is silent or not a member. */
+    public ReplicationFlow flowTo(NodeId peer, long nowMillis) {
+        Progress progress = peers.get(peer);
+        return progress == null || progress.isSilent(nowMillis, settings)
+                ? ReplicationFlow.NONE
+                : new ReplicationFlow(progress.nextIndex(), progress.inflightBytes(), needsSnapshot(progress));
     }
 
     private boolean needsSnapshot(Progress progress) {

@@ -1,6 +1,8 @@
 package io.millrace.raft.leader;
 
+import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.HardState;
+import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import java.util.ArrayDeque;
 import java.util.OptionalLong;
@@ -22,6 +24,8 @@ public final class Progress {
     private boolean probing = true;
     private boolean probeInFlight;
     private boolean reading;
+    /** Whether the follower has rejected a request, and has thereby named the position at which to continue. */
+    private boolean hasRejected;
 
     /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */
     private long snapshotBytes;
@@ -43,6 +47,9 @@ public final class Progress {
     private long lastActiveMillis;
 
     private long lastResponseMillis = NEVER_MILLIS;
+    /** When the first message after the last response was sent. Quiescence does not reset it. */
+    private long unansweredSinceMillis = NOT_WAITING_MILLIS;
+
     private long lastSentMillis = NEVER_MILLIS;
     private long lastHeartbeatMillis = NEVER_MILLIS;
     /** The time since which a commit index update has been waiting to be sent. */
@@ -53,7 +60,7 @@ public final class Progress {
 
     /** The incarnation of the follower that this progress refers to. */
     private long incarnation;
-    /** Whether that incarnation has responded, as opposed to being known only from a configuration. */
+    /** Whether that incarnation has responded to any leader, as opposed to being only approved for a rebuild. */
     private boolean hasResponded;
 
     /** Whether the follower has requested a rebuild. */
@@ -69,6 +76,13 @@ public final class Progress {
         this.nextIndex = nextIndex;
         this.lastActiveMillis = nowMillis;
         catchUp.start(nextIndex - 1, nowMillis);
+    }
+
+    /** Returns the initial progress of a member. A voter has responded before, or it would not have been promoted. */
+    static Progress of(NodeId member, Membership membership, long nextIndex, long nowMillis) {
+        Progress progress = new Progress(membership.incarnationOf(member), nextIndex, nowMillis);
+        progress.hasResponded = membership.isVoter(member);
+        return progress;
     }
 
     long incarnation() {
@@ -157,6 +171,12 @@ public final class Progress {
     public void onResponse(long nowMillis) {
         lastActiveMillis = nowMillis;
         lastResponseMillis = nowMillis;
+        unansweredSinceMillis = NOT_WAITING_MILLIS;
+    }
+
+    /** Returns whether the follower has left all messages unanswered for a whole election timeout. */
+    boolean isSilent(long nowMillis, RaftSettings settings) {
+        return nowMillis - unansweredSinceMillis > settings.electionTimeoutMillisMax();
     }
 
     /** Restarts the wait for a response after quiescence, during which none was expected. */
@@ -186,6 +206,7 @@ public final class Progress {
     /** Records that entries or a heartbeat were sent. Both carry the commit index. */
     public void onMessageSent(long nowMillis) {
         lastSentMillis = nowMillis;
+        unansweredSinceMillis = Math.min(unansweredSinceMillis, nowMillis);
         commitPendingSinceMillis = NOT_WAITING_MILLIS;
     }
 
@@ -236,6 +257,8 @@ public final class Progress {
             probeInFlight = true;
         } else {
             nextIndex = lastIndex + 1;
+        }
+        if (!probing || hasRejected) {
             inflight.add(new Inflight(lastIndex, sizeBytes));
             inflightBytes += sizeBytes;
         }
@@ -246,6 +269,11 @@ public final class Progress {
         staleRejections = 0;
         matchIndex = Math.max(matchIndex, newMatchIndex);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
+        if (probing && !inflight.isEmpty()) {
+            // A follower with a slow disk accepts the next heartbeat before the entries of the probe, which must not be
+            // sent twice. If they were lost instead, the follower rejects the next message.
+            nextIndex = Math.max(nextIndex, inflight.peekLast().lastIndex() + 1);
+        }
         probing = false;
         probeInFlight = false;
         while (!inflight.isEmpty() && inflight.peekFirst().lastIndex() <= matchIndex) {
@@ -272,6 +300,7 @@ public final class Progress {
             staleRejections = 0;
         }
         nextIndex = Math.max(matchIndex + 1, Math.min(nextIndex, retryFrom));
+        hasRejected = true;
         probing = true;
         probeInFlight = false;
         inflight.clear();

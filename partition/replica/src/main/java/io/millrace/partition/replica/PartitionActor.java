@@ -94,6 +94,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final RaftEventQueue eventQueue = new RaftEventQueue();
     private final ReplicaState state;
     private final ProducerStateManager producerState;
+    private final ProducerEvictor evictor;
     private final WriteHandler writes;
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
@@ -172,17 +173,18 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 producerState::loadedState,
                 context.wallClockMillis());
 
+        this.evictor = new ProducerEvictor(actor.getSelf(), state, raft, producerState, admission, context);
         this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
         this.writes = new WriteHandler(
                 state, settings, timers, raft, admission, disk, context.metrics(), leadership.load(), clusterRole);
         this.reads = new ReadHandler(
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
-        this.compaction = new ReplicaCompaction(actor, state, raft);
+        this.compaction = new ReplicaCompaction(actor, state, raft, disk);
         this.tiering = new ReplicaTiering(actor, state, raft, context);
         this.reassignment = new ReassignmentTracker(state);
         this.leadershipTransfer =
-                new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isReachable);
+                new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isRunning);
         this.status = new StatusReporter(
                 state,
                 writes,
@@ -194,7 +196,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 raft,
                 eventQueue,
                 new RaftEventHandler.Listeners(
-                        producerState, writes, reads, retention, tiering, reassignment, leadership));
+                        producerState, evictor, writes, reads, retention, tiering, reassignment, leadership));
         retention.subscribe();
         subscribeToFrequentChecks(spec);
     }
@@ -265,6 +267,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(RaftStatusReceived.class, handle(received -> status.onRaftStatus(received.status())))
                 .onMessage(RaftEventHandler.OffsetLookedUp.class, handle(this::onOffsetLookedUp))
                 .onMessage(ProducerStateManager.Event.class, handle(this::onProducerStateEvent))
+                .onMessage(ProducerEvictor.Share.class, handle(evictor::onShare))
                 .onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
@@ -286,6 +289,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onSignal(Terminated.class, terminated -> onRaftStopped("stopped"))
                 .onSignal(PostStop.class, signal -> {
                     state.stopServing();
+                    evictor.close();
                     compaction.cancel();
                     tiering.abandon();
                     return this;

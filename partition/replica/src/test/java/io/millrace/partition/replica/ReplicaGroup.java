@@ -9,6 +9,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import io.millrace.partition.hosting.ReplicaContext;
+import io.millrace.partition.memory.ProducerMemory;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.producer.DedupBounds;
@@ -92,12 +93,14 @@ public final class ReplicaGroup implements AutoCloseable {
     private final List<Integer> brokers;
     private final Map<Integer, ActorRef<ReplicaMessage>> running = new ConcurrentHashMap<>();
     private final Set<Integer> isolated = ConcurrentHashMap.newKeySet();
+    private final Set<Integer> stopping = ConcurrentHashMap.newKeySet();
     private final TestProbe<LeaderObserved> observer;
     private final Set<List<?>> announced = ConcurrentHashMap.newKeySet();
     /** Shared by all brokers. A change affects only replicas started afterwards. */
     ReassignmentThrottle throttle = new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED);
 
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
+    private final Map<Integer, ProducerMemory> producerMemories = new ConcurrentHashMap<>();
     private long requestId;
 
     public ReplicaGroup(
@@ -217,6 +220,11 @@ public final class ReplicaGroup implements AutoCloseable {
         reconfigure(flush, retention, dedup);
     }
 
+    /** Returns a broker's budget, which has no effect until a test enforces a share. */
+    ProducerMemory producerMemory(int broker) {
+        return producerMemories.computeIfAbsent(broker, id -> new ProducerMemory(0));
+    }
+
     public void start(int broker) {
         ReplicaContext context = new ReplicaContext(
                 disks.apply(broker),
@@ -225,6 +233,7 @@ public final class ReplicaGroup implements AutoCloseable {
                 raft,
                 logSettings,
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
+                producerMemory(broker),
                 new Network(broker),
                 PeerTransport.NONE,
                 new ElectionLimiter(),
@@ -421,6 +430,11 @@ public final class ReplicaGroup implements AutoCloseable {
         public boolean isReachable(int broker) {
             return !isolated.contains(from) && !isolated.contains(broker);
         }
+
+        @Override
+        public boolean isStopping(int broker) {
+            return stopping.contains(broker);
+        }
     }
 
     /** Changes the topic's segment limits on the running replicas. */
@@ -431,5 +445,10 @@ public final class ReplicaGroup implements AutoCloseable {
 
     public void tellAll(ReplicaMessage message) {
         running.values().forEach(replica -> replica.tell(message));
+    }
+
+    /** Makes all replicas consider a broker to be shutting down. */
+    void announceShutdown(int broker) {
+        stopping.add(broker);
     }
 }
