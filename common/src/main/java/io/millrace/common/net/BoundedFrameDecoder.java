@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A declared length allocates nothing. The buffer of a partly received frame grows with the bytes that arrive, and
  * is charged to a {@link ReceiveMemoryPool}. The decoder stops reading while a large frame waits for its admission to
- * that pool. If a frame is too large, late or evicted, the decoder fires a {@link FrameRejectedException} and closes the
- * connection. No frames are delivered after the connection is closed.
+ * that pool. If a frame is too large, late or evicted, the decoder fires a {@link FrameRejectedException} and closes
+ * the connection. No frames are delivered after the connection is closed.
  *
  * <p>Confined to the event loop of its channel.
  */
@@ -287,8 +287,8 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Lets the largest earlier frame count as bytes received, so that a similar frame gets its whole buffer at once. With
-     * TLS, which delivers 16 KiB at a time, it would be copied twice while it grows. Only for a few connections.
+     * Lets the largest earlier frame count as bytes received, so that a similar frame gets its whole buffer at once.
+     * With TLS, which delivers 16 KiB at a time, it would be copied twice while it grows. Only for a few connections.
      */
     public void creditEarlierFrames() {
         creditsEarlierFrames = true;
@@ -367,7 +367,10 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         holder = memoryHolder;
     }
 
-    /** A place outlasts its frame while the decoder is paused, so that large frames do not pile up in the next handler. */
+    /**
+     * A reservation outlasts its frame while the decoder is paused, so that large frames do not pile up in the next
+     * handler.
+     */
     private void releasePlaceIfDelivered() {
         if (account != null && !paused && !hasPartialFrame()) {
             account.onFrameCompleted();

@@ -16,9 +16,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The rules that decide which large frames a {@link ReceiveMemoryPool} receives at the same time (decision 043).
  *
- * <p>An admitted frame has a <em>place</em> of its declared length. All places together fit into a limit, so every
- * admitted frame can finish. The other frames wait. Groups of senders are served round robin, and each group's frames in
- * order. A group gets at most three quarters of what the others leave, so that another group need not wait for it.
+ * <p>An admitted frame has a <em>reservation</em> of its declared length. All reservations together fit into a limit,
+ * so every admitted frame can finish. The other frames wait. Groups of senders are served round robin, and each group's
+ * frames in order. A group gets at most three quarters of what the others leave, so that another group need not wait
+ * for it.
  *
  * <p>Not thread-safe, except for {@link Frame#onProgress}.
  */
@@ -28,17 +29,19 @@ final class FrameAdmission {
     /** A frame keeps pace if it would be complete within this many seconds, which is the default receive timeout. */
     private static final int PACE_SECONDS = 30;
 
-    /** The throughput that the frames which lose their places together may have had, in bytes per second. */
+    /** The highest combined rate of the frames that lose their reservations in one check, in bytes per second. */
     private static final int STALLED_RATE_MAX = 16 << 10;
 
     enum State {
         WAITING,
         ADMITTED,
-        /** The frame has lost its place. It may fill the buffer that it has, and must ask again for a larger one. */
+        /**
+         * The frame has lost its reservation. It may fill the buffer that it has, and must ask again for a larger one.
+         */
         STALLED
     }
 
-    /** One request for a place, compared by identity. */
+    /** One request for a reservation, compared by identity. */
     static final class Frame {
         private final Object group;
         private final int length;
@@ -46,11 +49,11 @@ final class FrameAdmission {
         private volatile State state = State.WAITING;
         private long sequence;
 
-        // The time and the bytes since the frame last completed the part that is due in one second.
+        // Both start again from zero whenever another 1/PACE_SECONDS of the frame has arrived.
         private int ticksBehind;
         private final AtomicLong recentBytes = new AtomicLong();
 
-        /** @param onChange called when the frame is admitted or loses its place */
+        /** @param onChange called when the frame is admitted or loses its reservation */
         Frame(Object group, int length, Runnable onChange) {
             this.group = group;
             this.length = length;
@@ -104,7 +107,7 @@ final class FrameAdmission {
     /** Removes a frame in any state, because it is complete or its connection has ended. */
     void remove(Frame frame) {
         dequeue(frame);
-        freePlace(frame);
+        release(frame);
         admitInTurn();
     }
 
@@ -130,8 +133,8 @@ final class FrameAdmission {
 
     /**
      * When hundreds of producers share a slow link, all of them are behind. Replacing them all would only spread the
-     * link over more unfinished frames. The slowest frame therefore loses its place, and further ones only as long as
-     * they have contributed almost nothing together. That includes all silent and trickling senders.
+     * link over more unfinished frames. The slowest frame therefore loses its reservation, and further ones only as
+     * long as they have contributed almost nothing together. That includes all silent and trickling senders.
      */
     private void stallSlowest(List<SlowFrame> slow) {
         slow.sort(Comparator.comparingLong(SlowFrame::bytesPerSecond));
@@ -142,7 +145,7 @@ final class FrameAdmission {
                 return;
             }
             Frame frame = slow.get(i).frame();
-            freePlace(frame);
+            release(frame);
             frame.state = State.STALLED;
             frame.onChange.run();
         }
@@ -150,7 +153,8 @@ final class FrameAdmission {
 
     /**
      * A waiting sender cannot be judged, because it is not read. If an attacker has queued thousands of frames, each of
-     * them would stall for a second before a later client had its turn. Lost places therefore go to the newest frames.
+     * them would stall for a second before a later client had its turn. Lost reservations therefore go to the newest
+     * frames.
      */
     private void admitNewest() {
         for (Frame frame : List.copyOf(waitingByArrival.descendingMap().values())) {
@@ -182,12 +186,12 @@ final class FrameAdmission {
     }
 
     private boolean fitsLimit(Frame frame) {
-        return admittedBytes + placeBytes(frame) <= bytesMax;
+        return admittedBytes + reservedBytes(frame) <= bytesMax;
     }
 
     private boolean fitsShare(Frame frame) {
         long own = admittedByGroup.getOrDefault(frame.group, 0L);
-        return own == 0 || own + placeBytes(frame) <= share(admittedBytes - own);
+        return own == 0 || own + reservedBytes(frame) <= share(admittedBytes - own);
     }
 
     private long share(long bytesOfOthers) {
@@ -195,14 +199,14 @@ final class FrameAdmission {
     }
 
     /** A frame that is larger than a whole share counts as one share. Two such frames never fit together. */
-    private long placeBytes(Frame frame) {
+    private long reservedBytes(Frame frame) {
         return Math.min(frame.length, share(0));
     }
 
     private void admit(Frame frame) {
         dequeue(frame);
         admitted.add(frame);
-        count(frame.group, placeBytes(frame));
+        count(frame.group, reservedBytes(frame));
         frame.state = State.ADMITTED;
         frame.onChange.run();
     }
@@ -216,9 +220,9 @@ final class FrameAdmission {
         }
     }
 
-    private void freePlace(Frame frame) {
+    private void release(Frame frame) {
         if (admitted.remove(frame)) {
-            count(frame.group, -placeBytes(frame));
+            count(frame.group, -reservedBytes(frame));
         }
     }
 

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The handler next to the socket, below TLS, through which a protocol follows the admission of a {@link
- * ReceiveMemoryPool}. It stops and limits the reads, and keeps the pool's time while a frame of its connection waits.
+ * ReceiveMemoryPool}. It stops and limits the reads, and calls {@link ReceiveMemoryPool#tick} periodically
+ * while a frame of its connection waits.
  *
  * <p>Confined to the event loop of its channel.
  */

@@ -31,7 +31,10 @@ public final class ReceiveMemoryPool {
     /** The interval at which the owner of a waiting frame must call {@link #tick}. */
     public static final Duration TICK = Duration.ofSeconds(1).dividedBy(FrameAdmission.TICKS_PER_SECOND);
 
-    /** The bytes of a frame that need no admission. Small requests never wait, and a declared length takes no place. */
+    /**
+     * The bytes of a frame that need no admission. Small requests never wait, and a declared length takes no
+     * reservation.
+     */
     static final int UNADMITTED_BYTES_MAX = 8 << 10;
 
     /** The holder of all admitted frames. */
@@ -202,7 +205,7 @@ public final class ReceiveMemoryPool {
             }
         }
 
-        /** Gives the place of a complete frame, if it has one, to the next frames. */
+        /** Gives the reservation of a complete frame, if it has one, to the next frames. */
         public void onFrameCompleted() {
             if (frame != null) {
                 synchronized (ReceiveMemoryPool.this) {

@@ -58,8 +58,8 @@ public final class MetadataView {
     }
 
     /**
-     * Returns the name of the topic with this id, if this process has applied the entry that deleted it. A snapshot does
-     * not list deleted topics, so the result is empty for a deletion that arrived as a part of one.
+     * Returns the name of the topic with this id, if this process has applied the entry that deleted it. A snapshot
+     * does not list deleted topics, so the result is empty for a deletion that arrived as a part of one.
      */
     public synchronized Optional<String> deletedTopic(long topicId) {
         return Optional.ofNullable(deletions.get(topicId));

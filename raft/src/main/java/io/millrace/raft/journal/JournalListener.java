@@ -30,8 +30,8 @@ public final class JournalListener extends Setup {
     }
 
     /**
-     * Records a durable event in the replica table, before its actor learns of it. The row falls if the journal had lost
-     * events. That is correct, because the member's first new event records the loss.
+     * Records a durable event in the replica table, before its actor learns of it. The row falls if the journal had
+     * lost events. That is correct, because the member's first new event records the loss.
      */
     void onDurable(String persistenceId, long sequenceNr) {
         table.row(RowKind.JOURNAL, persistenceId).set(new LowerBound(0, sequenceNr));

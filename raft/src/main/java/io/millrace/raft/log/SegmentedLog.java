@@ -140,7 +140,7 @@ public final class SegmentedLog implements Closeable {
      * Opens a log of a running broker.
      *
      * @param redo lets the log share fsyncs with others, unless it is null
-     * @param bound the log's row in the replica table. A log that ends before it opens, but gets a {@code LossMark}.
+     * @param bound the log's row in the replica table. A shorter log still opens, but gets a {@code LossMark}.
      */
     public static SegmentedLog openShared(
             Storage storage, LogSettings settings, OffsetReader offsets, RedoLog.@Nullable Handle redo, LogBound bound)

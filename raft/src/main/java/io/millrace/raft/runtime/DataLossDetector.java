@@ -17,6 +17,7 @@ import java.util.function.LongSupplier;
  * empty     entries         journal lost
  * older     any             journal tail lost: the replica table has a later event, or the log has a later term
  * present   never created   log lost: the log is created durably before the first journal write
+ * any       missing         log lost
  * present   corrupted       part of the log lost
  * present   incomplete      acknowledged entries may be lost
  * present   present         nothing lost
@@ -29,6 +30,8 @@ final class DataLossDetector {
     /** The state in which the log was found. */
     enum LogState {
         NEVER_CREATED,
+        /** There are no files, but the replica table shows that the log had entries. */
+        MISSING,
         PRESENT,
         /** Readable, but it may end before an entry that it has acknowledged. */
         INCOMPLETE,
@@ -70,6 +73,7 @@ final class DataLossDetector {
         return switch (found.logState) {
             case PRESENT -> Optional.empty();
             case NEVER_CREATED -> found.isJournalEmpty() ? Optional.empty() : Optional.of("its log is missing");
+            case MISSING -> Optional.of("its log is missing");
             case CORRUPTED -> Optional.of("its log was corrupt");
             case INCOMPLETE -> Optional.of("its log may lack entries that it has acknowledged");
         };
@@ -100,9 +104,9 @@ final class DataLossDetector {
 
     /**
      * With two voters, every commit and every election needs both. The other voter therefore has all committed entries,
-     * and refuses to elect a shorter log. A member that has lost only entries can safely keep its vote, without which the
-     * group could never have a leader again. That does not hold if the lost entries include a configuration, because
-     * the member would return to an earlier one.
+     * and refuses to elect a shorter log. A member that has lost only entries can safely keep its vote, without which
+     * the group could never have a leader again. That does not hold if the lost entries include a configuration,
+     * because the member would return to an earlier one.
      */
     private static boolean hasTwoVoters(Found found) {
         List<Configuration> journaled = found.journal.configurations();

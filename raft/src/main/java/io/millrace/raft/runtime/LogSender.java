@@ -186,10 +186,10 @@ final class LogSender {
         } else if (event instanceof SnapshotRead read) {
             return Optional.of(onSnapshotRead(read));
         } else if (event instanceof SendEntries delayed
-                && throttle.mayProceed(delayed.request().to(), delayed)) {
+                && mayProceed(delayed.request().to(), delayed.request().term(), delayed)) {
             return sendWithinWindow(delayed.request());
         } else if (event instanceof SendSnapshotChunk delayed
-                && throttle.mayProceed(delayed.request().to(), delayed)) {
+                && mayProceed(delayed.request().to(), delayed.request().term(), delayed)) {
             sendWithinWindow(delayed.request());
         } else if (event instanceof WindowOpened opened) {
             return onWindowOpened(follower(opened.to()));
@@ -197,6 +197,22 @@ final class LogSender {
             closeSnapshotIfUnused();
         }
         return Optional.empty();
+    }
+
+    /**
+     * Returns whether a throttled send is due. One from an earlier term is dropped. If this member has been elected
+     * again, it could otherwise replace a send of the new term that waits for the window, whose result the core still
+     * expects.
+     */
+    private boolean mayProceed(NodeId to, long term, Event delayed) {
+        if (!throttle.mayProceed(to, delayed)) {
+            return false;
+        }
+        boolean isCurrent = core.isLeaderIn(term);
+        if (!isCurrent) {
+            throttle.onSent(to, 0);
+        }
+        return isCurrent;
     }
 
     /** The size of cached entries is known. A read from the disk starts only when it has space for a full message. */

@@ -136,7 +136,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         public LogWriter.Event open() throws IOException {
             Storage storage = context.disk().storageOf(group.id());
             if (!SegmentedLog.exists(storage)) {
-                return new LogWriter.Absent(LogState.NEVER_CREATED);
+                return new LogWriter.Absent(bound().hasEntries() ? LogState.MISSING : LogState.NEVER_CREATED);
             }
             try {
                 return open(storage, false);
@@ -171,12 +171,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                     .map(shared -> shared.handle(
                             group.id().group(), () -> context.disk().space() == DiskSpace.NORMAL))
                     .orElse(null);
-            LogBound bound = context.openLogs()
-                    .table()
-                    .map(table -> LogBound.in(table, group.id().group()))
-                    .orElse(LogBound.NONE);
 
-            SegmentedLog opened = SegmentedLog.openShared(storage, context.log(), group.offsets(), redo, bound);
+            SegmentedLog opened = SegmentedLog.openShared(storage, context.log(), group.offsets(), redo, bound());
             try {
                 lossMark = LossMark.read(storage);
                 return new LogWriter.Opened(opened, created, opened.startSnapshot());
@@ -184,6 +180,13 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
                 opened.close();
                 throw e;
             }
+        }
+
+        private LogBound bound() {
+            return context.openLogs()
+                    .table()
+                    .map(table -> LogBound.in(table, group.id().group()))
+                    .orElse(LogBound.NONE);
         }
 
         @Override
@@ -344,8 +347,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     }
 
     /**
-     * Pre-vote requests are deferred during startup. Otherwise the candidate would retry only after an election timeout,
-     * which would dominate the time until a new group is usable.
+     * Pre-vote requests are deferred during startup. Otherwise the candidate would retry only after an election
+     * timeout, which would dominate the time until a new group is usable.
      */
     private static boolean isFromCandidate(RaftCommand command) {
         return command instanceof RaftCommand.Deliver deliver && deliver.message() instanceof PreVoteRequest;
@@ -479,8 +482,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     private void start(PersistedHardState state, LogWriter.Opened found) {
         member = new RaftMember(actor, timers, Effect(), buffer, group, context, owner, writer, state, found);
         buffer.redeliverDeferred();
-        if (location.lossMark != LossMark.NONE) {
-            writer.tell(LogWriter.ClearLossMark.INSTANCE); // The journal now shows the loss.
+        if (location.lossMark != LossMark.NONE && !state.recovering()) {
+            writer.tell(LogWriter.ClearLossMark.INSTANCE); // A recovering member does this when it has caught up.
         }
     }
 

@@ -519,6 +519,7 @@ final class RaftMember {
     private void reportRecoveryChange(boolean recovering) {
         if (wasRecovering && !recovering) {
             context.openLogs().onRecovered(group.id());
+            writer.tell(LogWriter.ClearLossMark.INSTANCE);
             boolean votes = core.membership().isVoter(core.self());
             actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
         } else if (recovering && !wasRecovering) {

@@ -83,6 +83,12 @@ class DataLossDetectorTest {
     }
 
     @Test
+    void memberThatHasLostBothItsLogAndItsJournalIsNotNew() {
+        assertThat(replacement(HardState.INITIAL, LogState.MISSING, NO_ENTRIES, true))
+                .isPresent();
+    }
+
+    @Test
     void shortLogKeepsItsVoteOnlyAsOneOfTwoVoters() {
         Configuration two = votersAt(LogPosition.ZERO, 2);
         Configuration three = votersAt(LogPosition.ZERO, 3);

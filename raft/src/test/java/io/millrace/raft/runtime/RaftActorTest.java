@@ -216,10 +216,11 @@ class RaftActorTest {
         assertThat(await(RaftEvent.Failed.class).problem()).contains("millrace log accept-loss");
         owner.expectTerminated(member, RaftFixtures.TIMEOUT);
 
-        LossMark.accept(storage); // This must not let a member with peers vote.
+        LossMark.tolerate(storage); // This must not let a member with peers vote.
         member = start();
         awaitStart();
-        Await.until("the mark is cleared", () -> LossMark.read(storage) == LossMark.NONE);
+        assertThat(LossMark.read(storage)).as("the mark for offline tools").isEqualTo(LossMark.TOLERATED);
+        LossMark.clear(storage); // The journal has recorded the loss too.
         restart();
         requestVote(THIRD, 2);
         assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, THIRD, 2, false));

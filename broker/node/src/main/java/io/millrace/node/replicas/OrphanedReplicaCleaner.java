@@ -8,6 +8,8 @@ import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.table.LowerBound;
+import io.millrace.raft.log.table.ReplicaTable;
 import io.millrace.raft.log.table.RowKind;
 import io.millrace.raft.routing.GroupKey;
 import java.io.IOException;
@@ -108,11 +110,27 @@ public final class OrphanedReplicaCleaner {
         return deleted;
     }
 
+    /**
+     * Records that the replica takes part in the reassignment with this metadata index. If the cluster loses that
+     * entry, its metadata shows an earlier reassignment to other brokers, which must not count as this replica's
+     * removal. Blocks.
+     */
+    void onReassignment(ReplicaId replica, long index) {
+        reassignmentRow(replica).ifPresent(row -> row.raise(new LowerBound(0, index)));
+    }
+
+    private Optional<ReplicaTable.Row> reassignmentRow(ReplicaId replica) {
+        return logs.table().map(table -> table.row(RowKind.REASSIGNMENT, replica.group()));
+    }
+
     /** Returns whether the metadata explains why a replica is no longer assigned to this broker. Does not block. */
     boolean isRemovalRecorded(ReplicaId replica) {
+        long knownIndex =
+                reassignmentRow(replica).map(row -> row.get().position()).orElse(0L);
         // The name is compared too, because a cluster that has lost metadata gives the same ids to other topics.
         return topicOf(replica)
                         .flatMap(topic -> topic.reassignment(replica.partition()))
+                        .filter(latest -> latest.index() >= knownIndex)
                         .isPresent()
                 || metadata.deletedTopic(replica.topicId())
                         .filter(replica.topic()::equals)
@@ -149,7 +167,10 @@ public final class OrphanedReplicaCleaner {
     /** Includes the replicas that have only a row in the replica table, as after a crash during their deletion. */
     private List<ReplicaId> storedReplicas() throws IOException {
         Set<String> names = new TreeSet<>(namesIn(replicas));
-        logs.table().ifPresent(table -> names.addAll(table.names(RowKind.LOG)));
+        logs.table().ifPresent(table -> {
+            names.addAll(table.names(RowKind.LOG));
+            names.addAll(table.names(RowKind.REASSIGNMENT));
+        });
         return names.stream()
                 .flatMap(name -> idOf(name).stream())
                 .distinct()

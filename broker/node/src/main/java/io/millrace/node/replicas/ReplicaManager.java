@@ -273,6 +273,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             if (topic.hasReplicaOn(brokerId, partition) && reassignment.isPresent() && !isKnown) {
                 PartitionControl.Reassign command = new PartitionControl.Reassign(
                         reassignment.get().index(), Set.copyOf(topic.targetReplicas(partition)), completionAdapter);
+                blocking.execute(() -> cleaner.onReassignment(replica, command.index()));
                 unsentReassignments.put(replica, command);
                 activeReassignments.put(replica, command);
             }

@@ -195,7 +195,8 @@ public final class DataDirectory implements AutoCloseable {
 
     /**
      * Reads the replica table in order to change it. Whatever has damaged the table may also have shortened the logs,
-     * and that can no longer be checked. All logs then get a {@link LossMark}, before a flush replaces the damaged file.
+     * and that can no longer be checked. All logs then get a {@link LossMark}, before a flush replaces the damaged
+     * file.
      */
     public ReplicaTable readReplicaTable(DiskOperations operations) throws IOException {
         ReplicaTable table = ReplicaTable.read(operations.track(FileStorage.in(path)));
@@ -217,7 +218,7 @@ public final class DataDirectory implements AutoCloseable {
         for (String name : logs.names()) {
             Optional<Storage> log = logs.find(name);
             if (log.isPresent() && LossMark.read(log.get()) == LossMark.NONE) {
-                LossMark.accept(log.get());
+                LossMark.tolerate(log.get());
             }
         }
         return table;

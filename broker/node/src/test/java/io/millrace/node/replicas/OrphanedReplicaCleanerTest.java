@@ -11,6 +11,7 @@ import io.millrace.node.CaughtUpView;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.raft.log.cache.OpenLogs;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.table.ReplicaTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -89,17 +90,31 @@ class OrphanedReplicaCleanerTest {
     }
 
     @Test
+    void earlierReassignmentDoesNotDeleteAReplicaThatALostOneHasAdded() throws IOException {
+        createDirectory("there-1~6");
+        OrphanedReplicaCleaner cleaner = cleaner("there", Map.of());
+        cleaner.onReassignment(new ReplicaId("there", 6, 1, 1), 9);
+
+        assertThat(cleaner.clean(any -> true, stopped::add)).isZero();
+
+        assertThat(cleaner.orphans()).hasSize(1);
+    }
+
+    @Test
     void rootDirectoryMayNotExist() throws IOException {
         assertThat(cleaner("there", Map.of()).clean(any -> true, stopped::add)).isZero();
     }
 
-    private OrphanedReplicaCleaner cleaner(String topic, Map<Long, String> deleted) {
+    private OrphanedReplicaCleaner cleaner(String topic, Map<Long, String> deleted) throws IOException {
         MetadataView view = CaughtUpView.of(metadata(topic));
         deleted.forEach(view::recordDeletion);
-        return new OrphanedReplicaCleaner(root, 1, view, new OpenLogs());
+        return new OrphanedReplicaCleaner(
+                root, 1, view, new OpenLogs(Optional.empty(), Optional.of(ReplicaTable.read(FileStorage.in(root)))));
     }
 
-    /** Partition 1 has left this broker, partition 2 is being reassigned to it, and partition 3 has never been on it. */
+    /**
+     * Partition 1 has left this broker, partition 2 is being reassigned to it, and partition 3 has never been on it.
+     */
     private static ClusterMetadata metadata(String name) {
         TreeMap<Integer, Reassignment> reassignments = new TreeMap<>();
         reassignments.put(1, new Reassignment(List.of(1), Optional.empty(), ReassignmentCause.REQUESTED, 8));

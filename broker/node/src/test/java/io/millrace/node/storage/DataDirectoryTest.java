@@ -200,7 +200,7 @@ class DataDirectoryTest {
         Files.writeString(file, Files.readString(file).replace("checksum", "a").replace("hasReplicaTable", "b"));
         Storage log = FileStorage.in(root.resolve("replicas/orders-0~5"));
 
-        for (LossMark expected : List.of(LossMark.NONE, LossMark.ACCEPTED)) {
+        for (LossMark expected : List.of(LossMark.NONE, LossMark.TOLERATED)) {
             try (DataDirectory directory = open(root, 1, "c")) {
                 directory.startReplicaTable(new DiskOperations()).close();
             }

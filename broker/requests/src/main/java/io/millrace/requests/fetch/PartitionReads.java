@@ -10,7 +10,9 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** The reads of one attempt of a multi-partition fetch of {@link FetchApi}. Guarded by its {@link MultiPartitionFetch}. */
+/**
+ * The reads of one attempt of a multi-partition fetch of {@link FetchApi}. Guarded by its {@link MultiPartitionFetch}.
+ */
 final class PartitionReads implements MultiPartitionFetch.Sender {
     private final ReadContext context;
     private final LocalLeaders localLeaders;

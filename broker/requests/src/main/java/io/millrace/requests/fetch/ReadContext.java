@@ -42,8 +42,9 @@ public final class ReadContext {
     private final Set<CompletableFuture<Boolean>> timers = ConcurrentHashMap.newKeySet();
 
     /**
-     * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is the
-     * estimate for the next ones. At first it is a large batch, so that a new client does not load many of them in vain.
+     * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is
+     * the estimate for the next ones. At first it is a large batch, so that a new client does not load many of them in
+     * vain.
      */
     final AtomicInteger lastReadBytes = new AtomicInteger(1 << 20);
 
@@ -111,7 +112,8 @@ public final class ReadContext {
      * Creates the memory for one response, which may cover several reads.
      *
      * @param requestBytes the heap that the request occupies while it waits for memory
-     * @param waitUntilMillis when its wait for records ends. It waits for memory for half of the time from then on.
+     * @param waitUntilMillis when its wait for records ends. Its wait for memory ends halfway between this time and
+     *     the deadline.
      */
     ReadMemory newMemory(long requestBytes, long waitUntilMillis, long deadlineMillis) {
         long endMillis = waitUntilMillis + (deadlineMillis - waitUntilMillis) / 2;

@@ -11,8 +11,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * The health findings for shed load and for a slow disk. Each symptom is sampled every few seconds, and is reported while
- * enough samples of the last 30 s show it. A short burst is therefore no problem, and a finding clears by itself.
+ * The health findings for shed load and for a slow disk. Each symptom is sampled every few seconds, and is reported
+ * while enough samples of the last 30 s show it. A short burst is therefore no problem, and a finding clears by itself.
  * Thread-safe.
  */
 public final class OverloadHealth {

@@ -327,8 +327,8 @@ public final class ResponseMemoryPool {
         }
 
         /**
-         * Raises the reservation to this size, for records. Returns false if that does not fit, or if the reservation is
-         * empty and would overtake waiting reads.
+         * Raises the reservation to this size, for records. Returns false if that does not fit, or if the reservation
+         * is empty and would overtake waiting reads.
          */
         public boolean tryReserve(long size) {
             synchronized (ResponseMemoryPool.this) {
@@ -357,8 +357,8 @@ public final class ResponseMemoryPool {
          * thread that releases memory, so the caller must continue on an executor.
          *
          * @param requestBytes the heap that the request occupies while it waits
-         * @return a stage of whether the memory was reserved in time. It fails with OVERLOADED if too many reads wait, and
-         *     is cancelled when the call ends.
+         * @return a stage of whether the memory was reserved in time. It fails with OVERLOADED if too many reads wait,
+         *     and is cancelled when the call ends.
          */
         public CompletionStage<Boolean> await(long size, long requestBytes, long timeoutMillis) {
             release();

@@ -70,12 +70,12 @@ final class AcceptLossCommand implements Callable<Integer> {
             if (loss.isEmpty() && LossMark.read(storage) != LossMark.SUSPECTED) {
                 return false;
             }
-            LossMark.accept(storage);
+            LossMark.tolerate(storage);
             bound.beforeTruncationTo(log.last());
             out.println(replica.getFileName() + ": " + loss.orElse("readable, but it may lack its last records"));
         } catch (LogCorruptedException damage) {
             try (OfflineLog intactPart = OfflineLog.openBefore(replica, damage)) {
-                LossMark.accept(storage);
+                LossMark.tolerate(storage);
                 bound.beforeTruncationTo(intactPart.last());
             }
             OfflineLog.truncateAt(storage, damage);

@@ -174,7 +174,8 @@ final class RecoveryPlanner {
                 source.map(survivor -> survivor.log(id.group())).orElse(NO_LOG);
         List<Integer> voters = log.voters().isEmpty() ? topic.bootstrapReplicas(partition) : log.voters();
         long surviving = survivors.stream()
-                .filter(survivor -> survivor.logs().containsKey(id.group()))
+                .filter(survivor -> survivor.logs().containsKey(id.group())
+                        && !survivor.shortened().contains(id.group()))
                 .map(SurvivorReport::brokerId)
                 .filter(broker -> voters.contains(broker) && topic.hasReplicaOn(broker, partition))
                 .count();

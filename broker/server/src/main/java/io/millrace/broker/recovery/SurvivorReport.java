@@ -6,6 +6,10 @@ import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.raft.log.storage.Disk;
+import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.table.LogBound;
+import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.log.table.ReplicaTable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -23,6 +27,7 @@ import java.util.TreeSet;
  * @param metadata the snapshot of the metadata after all local entries; empty if that log is not in {@code logs}
  * @param logs the intact logs that have entries, by group name
  * @param damaged the directory names of the logs that are corrupt, incomplete or quarantined
+ * @param shortened the members of {@code logs} that may lack their last entries, so that they cannot vote
  */
 record SurvivorReport(
         int brokerId,
@@ -31,6 +36,7 @@ record SurvivorReport(
         String metadata,
         NavigableMap<String, OfflineLog.Summary> logs,
         NavigableSet<String> damaged,
+        NavigableSet<String> shortened,
         CommitEvidence commits) {
 
     static final String METADATA = MetadataReplica.idOn(0).group();
@@ -44,6 +50,8 @@ record SurvivorReport(
         ClusterIdentity cluster = directory.cluster().orElseThrow().identity();
         NavigableMap<String, OfflineLog.Summary> logs = new TreeMap<>();
         NavigableSet<String> damaged = new TreeSet<>();
+        NavigableSet<String> shortened = new TreeSet<>();
+        ReplicaTable table = ReplicaTable.read(FileStorage.in(directory.path()));
         String metadata = "";
         CommitEvidence commits = CommitEvidence.empty();
         for (Path replica : OfflineLog.replicasIn(directory.replicas())) {
@@ -59,6 +67,10 @@ record SurvivorReport(
                     metadata = new String(machine.snapshot().toByteArray(), StandardCharsets.UTF_8);
                 }
                 logs.put(group, summary);
+                if (LossMark.read(FileStorage.in(replica)) != LossMark.NONE
+                        || LogBound.in(table, group).lossAfter(summary.last()).isPresent()) {
+                    shortened.add(group);
+                }
             } catch (FileSystemException e) {
                 throw e; // a missing permission, for example, must not cause a replica to be discarded
             } catch (IOException | CorruptRecordBatchException e) {
@@ -70,7 +82,7 @@ record SurvivorReport(
             quarantined.forEach(path -> damaged.add(path.getFileName().toString()));
         }
         return new SurvivorReport(
-                directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged, commits);
+                directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged, shortened, commits);
     }
 
     /** Returns the summary of a log that is in {@link #logs}. */

@@ -32,6 +32,7 @@ import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentIndex;
 import io.millrace.raft.log.storage.FileStorage;
+import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
@@ -189,6 +190,16 @@ class OfflineToolsTest {
             assertThat(directory.cluster().orElseThrow().identity().replacedClusterIds())
                     .containsExactly("old");
         }
+    }
+
+    @Test
+    void logThatHasLostItsEndDoesNotCountTowardsAMajority() throws IOException {
+        append(replica(2, ORDERS), 1, batch("first").build());
+        LossMark.suspect(FileStorage.in(replica(2, ORDERS)));
+        run(0, recover(2, "--write-report " + root.resolve("report")));
+
+        assertThat(run(0, recover(1, "--all --reports " + root.resolve("report"))))
+                .contains("orders:0 from broker 1");
     }
 
     @Test

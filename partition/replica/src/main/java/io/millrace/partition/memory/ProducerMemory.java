@@ -85,7 +85,7 @@ public final class ProducerMemory {
         Set<Account> above = new HashSet<>();
         for (Account account : shares.isEmpty() ? limited : accounts) {
             long shareBytes = UNLIMITED;
-            for (int brokerId : account.ledBrokers) {
+            for (int brokerId : account.replicaBrokersIfLeader) {
                 shareBytes = Math.min(shareBytes, shares.getOrDefault(brokerId, UNLIMITED));
             }
             if (Math.max(account.retryBytes, account.transactionBytes) > EvictionPlanner.allowedBytes(shareBytes)) {
@@ -103,7 +103,7 @@ public final class ProducerMemory {
         private final ShareListener listener;
         private volatile long retryBytes;
         private volatile long transactionBytes;
-        private volatile List<Integer> ledBrokers = List.of();
+        private volatile List<Integer> replicaBrokersIfLeader = List.of();
 
         private Account(ShareListener listener) {
             this.listener = listener;
@@ -119,7 +119,7 @@ public final class ProducerMemory {
 
         /** Sets the brokers of all replicas of the partition if this one leads it, and otherwise an empty list. */
         public void setLedBrokers(List<Integer> brokerIds) {
-            ledBrokers = brokerIds;
+            replicaBrokersIfLeader = brokerIds;
         }
 
         public void close() {

@@ -514,8 +514,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     /**
-     * Stops the replica after an I/O error, and replaces it once the disk works. The failed operation is never repeated,
-     * because a second fsync can succeed without the data. The new replica runs the log through recovery instead.
+     * Stops the replica after an I/O error, and replaces it once the disk works. The failed operation is never
+     * repeated, because a second fsync can succeed without the data. The new replica runs the log through recovery
+     * instead.
      */
     private void failUntilDiskWorks(String reason) {
         if (!state.isStopped()) {

@@ -43,6 +43,7 @@ public final class OpenLogs {
         table.ifPresent(rows -> {
             rows.row(RowKind.JOURNAL, replica.persistenceId()).remove();
             rows.row(RowKind.COMPACTED_LOG, replica.group()).remove();
+            rows.row(RowKind.REASSIGNMENT, replica.group()).remove();
             rows.row(RowKind.LOG, replica.group()).remove();
         });
     }
@@ -56,7 +57,9 @@ public final class OpenLogs {
         dataLosses.remove(replica);
     }
 
-    /** Returns a view of the members that cannot vote because they have lost data, each with a description of the loss. */
+    /**
+     * Returns a view of the members that cannot vote because they have lost data, each with a description of the loss.
+     */
     public Map<MemberId, String> dataLosses() {
         return Collections.unmodifiableMap(dataLosses);
     }

@@ -312,7 +312,7 @@ public final class RedoLog implements AutoCloseable {
         }
     }
 
-    /** Records that the existing files must not be replayed if the group that was just written has been cut off. */
+    /** Records where a barrier ends. If that part is lost, a replay skips the records that it may have cancelled. */
     private boolean stageBarrierPosition() {
         LowerBound end = Objects.requireNonNull(current).end();
         names.forEach(name -> table.row(RowKind.REDO_BARRIER, name).stageRaise(end));

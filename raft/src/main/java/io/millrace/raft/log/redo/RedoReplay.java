@@ -28,12 +28,12 @@ import org.slf4j.LoggerFactory;
 /**
  * The replay of a redo log into the segments after a crash. It can itself be interrupted and repeated.
  *
- * <p>A corrupt group does not say which logs had records in it, so all logs get a {@link LossMark}. The other groups are
- * still replayed. Each barrier is in two groups. Records before a gap that may hold both are skipped, because they may
- * have been cancelled.
+ * <p>A corrupt group does not say which logs had records in it, so all logs get a {@link LossMark}. The other groups
+ * are still replayed. Each barrier is in two groups. Records before a gap that may hold both are skipped, because they
+ * may have been cancelled.
  *
- * <p>A redo log that has lost its end, or whole files, looks intact. The affected logs then end before their rows in the
- * {@link ReplicaTable}, which they detect when they open. The table also shows whether the lost part had a barrier.
+ * <p>A redo log that has lost its end, or whole files, looks intact. The affected logs then end before their rows in
+ * the {@link ReplicaTable}, which they detect when they open. The table also shows whether the lost part had a barrier.
  */
 public final class RedoReplay {
     private static final Logger LOG = LoggerFactory.getLogger(RedoReplay.class);

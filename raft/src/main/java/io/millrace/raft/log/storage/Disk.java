@@ -39,7 +39,10 @@ public interface Disk {
         return in(directory, space, () -> false, storage -> storage);
     }
 
-    /** Like {@link #in(Path, Supplier)}, with a source for {@link #isFailing} and a wrapper around each replica's storage. */
+    /**
+     * Like {@link #in(Path, Supplier)}, with a source for {@link #isFailing} and a wrapper around each replica's
+     * storage.
+     */
     static Disk in(Path directory, Supplier<DiskSpace> space, BooleanSupplier failing, UnaryOperator<Storage> wrapper) {
         return new Disk() {
             @Override

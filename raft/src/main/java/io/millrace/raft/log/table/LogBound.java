@@ -37,7 +37,10 @@ public final class LogBound {
                 : Optional.empty();
     }
 
-    /** Sets the row to the end of a log that has just been recovered. A log that is too short first gets a {@link LossMark}. */
+    /**
+     * Sets the row to the end of a log that has just been recovered. A log that is too short first gets a {@link
+     * LossMark}.
+     */
     public void onRecovered(Storage log, LogPosition last) throws IOException {
         Optional<String> loss = lossAfter(last);
         if (loss.isPresent()) {

@@ -2,7 +2,7 @@ package io.millrace.raft.log.table;
 
 import io.millrace.raft.log.storage.Storage;
 import io.millrace.raft.log.storage.StorageFile;
-import io.millrace.raft.log.table.TableFile.Key;
+import io.millrace.raft.log.table.TableFile.RowKey;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -48,7 +48,7 @@ public final class ReplicaTable implements AutoCloseable {
     private final Optional<String> damage;
 
     /** Changed only under the lock of this object, which also guards the next three fields. */
-    private final Map<Key, LowerBound> rows = new ConcurrentHashMap<>();
+    private final Map<RowKey, LowerBound> rows = new ConcurrentHashMap<>();
 
     private final ByteArrayOutputStream stagedChanges = new ByteArrayOutputStream();
 
@@ -100,23 +100,23 @@ public final class ReplicaTable implements AutoCloseable {
     }
 
     public Row row(RowKind kind, String name) {
-        return new Row(new Key(kind.code, name));
+        return new Row(new RowKey(kind.code, name));
     }
 
     /** Returns the names of the existing rows of one kind, sorted. */
     public List<String> names(RowKind kind) {
         return rows.keySet().stream()
                 .filter(key -> key.kind() == kind.code)
-                .map(Key::name)
+                .map(RowKey::name)
                 .sorted()
                 .toList();
     }
 
     /** The access to one row, which need not exist. */
     public final class Row {
-        private final Key key;
+        private final RowKey key;
 
-        private Row(Key key) {
+        private Row(RowKey key) {
             this.key = key;
         }
 
@@ -124,7 +124,9 @@ public final class ReplicaTable implements AutoCloseable {
             return rows.getOrDefault(key, LowerBound.ZERO);
         }
 
-        /** Raises the row unless it is higher already. A crash of the process cannot undo this after it has returned. */
+        /**
+         * Raises the row unless it is higher already. A crash of the process cannot undo this after it has returned.
+         */
         public void raise(LowerBound durable) {
             stageRaise(durable);
             writeStaged();
@@ -167,13 +169,13 @@ public final class ReplicaTable implements AutoCloseable {
         }
     }
 
-    private void stage(Key key, LowerBound bound) {
+    private void stage(RowKey key, LowerBound bound) {
         apply(key, bound);
         stagedChanges.writeBytes(TableFile.encode(key, bound));
         changeCount++;
     }
 
-    private void apply(Key key, LowerBound bound) {
+    private void apply(RowKey key, LowerBound bound) {
         if (bound.equals(LowerBound.ZERO)) {
             rows.remove(key);
         } else {

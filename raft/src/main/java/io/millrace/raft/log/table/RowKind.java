@@ -12,7 +12,12 @@ public enum RowKind {
      */
     REDO_BARRIER(3),
     /** A compacted log, named after its directory. The row exists while the file does, and its position is 1. */
-    COMPACTED_LOG(4);
+    COMPACTED_LOG(4),
+    /**
+     * The latest reassignment that has involved a replica, named after its directory. The position is the index of the
+     * metadata entry that started it.
+     */
+    REASSIGNMENT(5);
 
     /** Stored in the file, so it must never change. */
     final byte code;

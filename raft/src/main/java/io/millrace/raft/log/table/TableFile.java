@@ -10,7 +10,9 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.zip.CRC32C;
 
-/** One file of the replica table. The package documentation has the format. One thread may append while another flushes. */
+/**
+ * One file of the replica table. The package documentation has the format. One thread may append while another flushes.
+ */
 final class TableFile implements Closeable {
     private static final int MAGIC = 0x4d525431;
     private static final int HEADER_CRC = 4;
@@ -25,9 +27,9 @@ final class TableFile implements Closeable {
     private static final int NAME = 23;
 
     /** The identity of a row. It is comparable, because clients choose the names of topics and so their hash codes. */
-    record Key(byte kind, String name) implements Comparable<Key> {
+    record RowKey(byte kind, String name) implements Comparable<RowKey> {
         @Override
-        public int compareTo(Key other) {
+        public int compareTo(RowKey other) {
             return kind == other.kind ? name.compareTo(other.name) : Byte.compare(kind, other.kind);
         }
     }
@@ -40,7 +42,7 @@ final class TableFile implements Closeable {
         this.file = file;
     }
 
-    static byte[] encode(Key key, LowerBound bound) {
+    static byte[] encode(RowKey key, LowerBound bound) {
         byte[] name = key.name().getBytes(StandardCharsets.UTF_8);
         ByteBuffer change = ByteBuffer.allocate(NAME + name.length)
                 .put(KIND, key.kind())
@@ -81,10 +83,10 @@ final class TableFile implements Closeable {
     }
 
     /** Visits the changes in order, up to the first invalid one. Returns what is wrong if the file is damaged. */
-    static Optional<String> read(StorageFile file, BiConsumer<Key, LowerBound> changes) throws IOException {
+    static Optional<String> read(StorageFile file, BiConsumer<RowKey, LowerBound> changes) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(Math.toIntExact(file.size()));
         try {
-            file.read(bytes, 0);
+            file.read(bytes.duplicate(), 0);
         } catch (DiskReadException e) {
             return Optional.of("is unreadable: " + e.getMessage());
         }
@@ -99,7 +101,7 @@ final class TableFile implements Closeable {
                 break;
             }
             changes.accept(
-                    new Key(
+                    new RowKey(
                             bytes.get(at + KIND),
                             new String(bytes.array(), at + NAME, nameBytes, StandardCharsets.UTF_8)),
                     new LowerBound(bytes.getLong(at + EPOCH), bytes.getLong(at + POSITION)));
@@ -114,7 +116,7 @@ final class TableFile implements Closeable {
 
     private static int checksum(ByteBuffer bytes, int from, int until) {
         CRC32C crc = new CRC32C();
-        crc.update(bytes.array(), from, until - from);
+        crc.update(bytes.slice(from, until - from));
         return (int) crc.getValue();
     }
 

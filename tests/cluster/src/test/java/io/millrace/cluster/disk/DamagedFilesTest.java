@@ -64,7 +64,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * </ol>
  *
  * <p>The first step runs once, with real processes, and each test starts from a copy of its directories. The cases
- * that affect the whole broker take turns: {@code -Ddamage.rotation=1/1} runs all, and {@code -Ddamage=REGEX} filters them.
+ * that affect the whole broker take turns: {@code -Ddamage.rotation=1/1} runs all, and {@code -Ddamage=REGEX} filters
+ * them.
  */
 @Order(3) // long tests start early; see junit-platform.properties
 @Tag("slow")
@@ -351,7 +352,7 @@ class DamagedFilesTest {
                         for (ConsumerRecord record : consumer.poll(Duration.ofSeconds(1))) {
                             TopicPartition partition = new TopicPartition(record.topic(), record.partition());
                             consumed.computeIfAbsent(partition, first -> new ArrayList<>())
-                                    .add(record.value());
+                                    .add(Objects.requireNonNull(record.value()));
                             if (LAST_RECORD.equals(record.value())) {
                                 unfinished.remove(partition);
                             }
@@ -374,7 +375,9 @@ class DamagedFilesTest {
         }
     }
 
-    /** A broker in this JVM starts several times faster than a process. If it refuses, this runs the command it names. */
+    /**
+     * A broker in this JVM starts several times faster than a process. If it refuses, this runs the command it names.
+     */
     private void startEmbedded(int id) throws IOException {
         var settings = SettingsLoader.load(
                 Optional.of(cluster.configOf(id)), Map.of(), Map.of("millrace.cache-heap-percent", "5"));

@@ -7,7 +7,9 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The kinds of files in a data directory. {@link DamagedFilesTest} fails if a broker writes a kind that is not here. */
+/**
+ * The kinds of files in a data directory. {@link DamagedFilesTest} fails if a broker writes a kind that is not here.
+ */
 public enum FileKind {
     // Relative to the directory of a partition's replica.
     NEWEST_SEGMENT("\\d+\\.log"),

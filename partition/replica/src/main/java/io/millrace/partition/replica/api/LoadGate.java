@@ -11,6 +11,8 @@ import io.millrace.raft.log.LogSlice;
 public interface LoadGate {
     LoadGate OPEN = batches -> true;
 
-    /** Returns false if the reply must have no records. It may be called repeatedly, on any thread, and must not block. */
+    /**
+     * Returns false if the reply must have no records. It may be called repeatedly, on any thread, and must not block.
+     */
     boolean admits(LogSlice batches);
 }
