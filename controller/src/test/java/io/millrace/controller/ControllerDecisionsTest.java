@@ -93,7 +93,7 @@ class ControllerDecisionsTest {
         assignment.addAll(Collections.nCopies(31, List.of(1, 2)));
         TopicMetadata topic = new TopicMetadata(TopicName.GROUPS, 1, Samples.TOPIC_UUID, 2, assignment);
 
-        assertThat(CoordinatorCount.limitFraction(topic, 0, 990L << 20)).isEqualTo(1);
+        assertThat(CoordinatorCount.limitFraction(topic, 0, 910L << 20)).isEqualTo(1);
         assertThat(CoordinatorCount.limitFraction(topic, 1, 8L << 30)).isEqualTo(0.25);
         assertThat(CoordinatorCount.limitFraction(topic, 1, 256L << 20))
                 .as("with a quarter of the usual heap")

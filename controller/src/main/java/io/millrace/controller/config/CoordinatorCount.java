@@ -48,8 +48,8 @@ public final class CoordinatorCount {
      * be able to load the existing state.
      */
     public static double limitFraction(TopicMetadata topic, int partition, long heapBytes) {
-        // Rounded, because some collectors report a little less than -Xmx.
-        long affordable = Math.max(1, Math.min(DEFAULT, Math.round((double) heapBytes / HEAP_BYTES_PER_COORDINATOR)));
+        // Rounded up, because some collectors report up to a ninth less than -Xmx.
+        long affordable = Math.min(DEFAULT, (heapBytes - 1) / HEAP_BYTES_PER_COORDINATOR + 1);
         long mostReplicas = topic.replicas(partition).stream()
                 .mapToLong(broker -> IntStream.range(0, topic.partitionCount())
                         .filter(other -> topic.replicas(other).contains(broker))

@@ -40,7 +40,8 @@ class LostDirectoryTest {
             awaitVoter(cluster, "/api/v1/metadata");
             awaitVoter(cluster, "/api/v1/topics/kept/partitions/0");
             awaitVoter(cluster, "/api/v1/topics/kept/partitions/1");
-            assertThat(Files.readString(cluster.outputOf(2))).contains("__metadata-0~0@2 has no local data");
+            assertThat(Files.readString(cluster.outputOf(2)))
+                    .containsPattern("__metadata-0~0@2 cannot vote .* it has no local data");
 
             // Broker 2 is now needed for every quorum, including the metadata quorum.
             cluster.kill(3);
