@@ -37,7 +37,9 @@
     <module>broker/server</module>
     <module>client/java</module>
     <module>cli</module>
+    <module>testkit/embedded-broker</module>
     <module>testkit</module>
+    <module>client/akka-grpc</module>
     <module>client/connectors</module>
     <module>samples</module>
     <module>tests/integration</module>

@@ -30,7 +30,7 @@
       <groupId>io.grpc</groupId>
       <artifactId>grpc-protobuf</artifactId>
     </dependency>
-    <!-- Optional: only the server side of the generated code needs it, and a client must not inherit Akka. -->
+    <!-- Optional, because the Java client must not inherit Akka. The broker and millrace-akka-grpc add it. -->
     <dependency>
       <groupId>com.lightbend.akka.grpc</groupId>
       <artifactId>akka-grpc-runtime_${scala.binary.version}</artifactId>
@@ -101,20 +101,24 @@
                 <delete>
                   <fileset dir="${project.build.directory}/generated-sources" includes="**/*ServiceHandlerFactory.java"/>
                 </delete>
+                <!-- See AkkaNameResolution. -->
+                <replace dir="${project.build.directory}/generated-sources" includes="**/*ServiceClient.java"
+                         token=".apply(settings, sys)"
+                         value=".apply(io.millrace.protocol.grpc.AkkaNameResolution.repair(settings, sys), sys)"/>
                 <touch file="${project.build.directory}/generated.stamp"/>
               </target>
             </configuration>
           </execution>
         </executions>
       </plugin>
-      <!-- The messages, and the server side of each service for Akka gRPC. -->
+      <!-- The messages, and the Akka gRPC server and client of each service. -->
       <plugin>
         <groupId>com.lightbend.akka.grpc</groupId>
         <artifactId>akka-grpc-maven-plugin</artifactId>
         <version>2.3.2</version>
         <configuration>
           <language>Java</language>
-          <generateClient>false</generateClient>
+          <generateClient>true</generateClient>
           <generateServer>true</generateServer>
           <generatorSettings>
             <serverPowerApis>true</serverPowerApis>

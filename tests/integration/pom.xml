@@ -15,6 +15,18 @@
   <description>Tests of the Java client and the CLI against brokers in the same JVM.</description>
 
   <dependencies>
+    <!-- These tests use classes of the broker, so the testkit runs it from this class path. -->
+    <dependency>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-broker</artifactId>
+      <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>ch.qos.logback</groupId>
+          <artifactId>logback-classic</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
       <artifactId>millrace-testkit</artifactId>

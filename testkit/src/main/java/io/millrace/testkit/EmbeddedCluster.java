@@ -1,11 +1,9 @@
 package io.millrace.testkit;
 
-import io.millrace.broker.Broker;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.TlsSettings;
-import io.millrace.node.config.BrokerSettings;
-import io.millrace.node.config.SettingsLoader;
+import io.millrace.embedded.EmbeddedBroker;
 import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
@@ -51,7 +49,8 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  *
  * <p>The brokers run the production code, so tests see real elections, batching and errors. A broker that is stopped
- * and restarted keeps its data and its ports. Not thread-safe.
+ * and restarted keeps its data and its ports. They have their own class loader, so their libraries and Akka
+ * settings do not affect the application. Not thread-safe.
  */
 public final class EmbeddedCluster implements AutoCloseable {
     private static final int BROKERS_MAX = 5;
@@ -66,8 +65,8 @@ public final class EmbeddedCluster implements AutoCloseable {
     private final Path directory;
     private final String adminPassword = UUID.randomUUID().toString();
     private final ClusterLayout layout;
-    private final Map<Integer, BrokerSettings> settings = new TreeMap<>();
-    private final Map<Integer, Broker> running = new TreeMap<>();
+    private final Map<Integer, EmbeddedBroker.Launcher> launchers = new TreeMap<>();
+    private final Map<Integer, EmbeddedBroker> running = new TreeMap<>();
     /** Null without security. */
     private @Nullable SecurityDirectory security;
 
@@ -106,8 +105,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      *     KiB}. The broker's {@code reference.conf} lists the keys. Broker ids, seeds, voters, ports and data
      *     directories cannot be overridden
      * @return the running cluster, which the caller must close
-     * @throws IllegalArgumentException if the number of brokers is not 1, 3 or 5, or a reserved setting is overridden
-     * @throws io.millrace.node.config.InvalidSettingsException if a setting is invalid
+     * @throws IllegalArgumentException if the number of brokers is not 1, 3 or 5, or a setting is invalid or reserved
      * @throws IllegalStateException if a broker fails to start or is not ready within 2 minutes
      */
     public static EmbeddedCluster start(int brokers, Map<String, String> overrides) {
@@ -151,8 +149,8 @@ public final class EmbeddedCluster implements AutoCloseable {
      * @return the client addresses of all brokers, as {@code host:port[,host:port...]}
      */
     public String bootstrap() {
-        return settings.values().stream()
-                .map(broker -> broker.clientListener().address().toString())
+        return launchers.values().stream()
+                .map(EmbeddedBroker.Launcher::clientAddress)
                 .collect(Collectors.joining(","));
     }
 
@@ -250,7 +248,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      */
     public void awaitMetadata() {
         long latest = running.values().stream()
-                .mapToLong(Broker::appliedMetadataIndex)
+                .mapToLong(EmbeddedBroker::appliedMetadataIndex)
                 .max()
                 .orElse(0);
         Callable<List<Integer>> lagging = () -> running.entrySet().stream()
@@ -272,8 +270,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      * @throws IllegalArgumentException if there is no such broker
      */
     public URI http(int brokerId) {
-        BrokerSettings broker = settingsOf(brokerId);
-        return URI.create(broker.security().httpScheme() + "://" + broker.http().advertised());
+        return launcherOf(brokerId).http();
     }
 
     /**
@@ -283,8 +280,8 @@ public final class EmbeddedCluster implements AutoCloseable {
      * @throws IllegalArgumentException if there is no such broker
      */
     public void stopBroker(int brokerId) {
-        var unused = settingsOf(brokerId);
-        Broker broker = running.remove(brokerId);
+        var unused = launcherOf(brokerId);
+        EmbeddedBroker broker = running.remove(brokerId);
         if (broker != null) {
             broker.close();
         }
@@ -301,7 +298,7 @@ public final class EmbeddedCluster implements AutoCloseable {
         if (running.containsKey(brokerId)) {
             throw new IllegalArgumentException("broker " + brokerId + " is already running");
         }
-        running.put(brokerId, Broker.start(settingsOf(brokerId)));
+        running.put(brokerId, launcherOf(brokerId).starter().get());
         awaitReady();
     }
 
@@ -326,7 +323,7 @@ public final class EmbeddedCluster implements AutoCloseable {
     }
 
     Path dataDirectory(int brokerId) {
-        return settingsOf(brokerId).dataDir();
+        return launcherOf(brokerId).dataDirectory();
     }
 
     private void createSecurityFiles(int brokers) {
@@ -353,22 +350,21 @@ public final class EmbeddedCluster implements AutoCloseable {
             all.putIfAbsent("millrace.cache-heap-percent", Integer.toString(CACHE_HEAP_PERCENT / brokers));
             all.putIfAbsent("millrace.cluster.bootstrap-delay", "0"); // there is no existing cluster to discover
             Optional<Path> file = security == null ? Optional.empty() : Optional.of(security.brokerConfig(id));
-            settings.put(id, SettingsLoader.load(file, Map.of(), all));
+            launchers.put(id, EmbeddedBroker.configure(file, all));
         }
     }
 
     private void startAll() {
-        settings.forEach((id, broker) -> running.put(id, Broker.start(broker)));
+        launchers.forEach((id, broker) -> running.put(id, broker.starter().get()));
         awaitReady();
     }
 
     private void awaitReady() {
         long deadlineNanos = System.nanoTime() + READY_TIMEOUT.toNanos();
-        for (Map.Entry<Integer, Broker> entry : running.entrySet()) {
-            Broker broker = entry.getValue();
-            CompletableFuture<Void> ready = broker.whenReady().toCompletableFuture();
-            CompletableFuture<Broker.Termination> ended =
-                    broker.whenTerminated().toCompletableFuture();
+        for (Map.Entry<Integer, EmbeddedBroker> entry : running.entrySet()) {
+            EmbeddedBroker broker = entry.getValue();
+            CompletableFuture<Void> ready = broker.whenReady();
+            CompletableFuture<String> ended = broker.whenTerminated();
             try {
                 var unused = CompletableFuture.anyOf(ready, ended)
                         .get(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
@@ -378,25 +374,21 @@ public final class EmbeddedCluster implements AutoCloseable {
             } catch (ExecutionException | TimeoutException e) {
                 throw new IllegalStateException(
                         "broker " + entry.getKey() + " did not become ready; unmet conditions: "
-                                + broker.readiness().missing(),
+                                + broker.unmetConditions(),
                         e);
             }
             if (ended.isDone()) {
                 throw new IllegalStateException(
-                        "broker " + entry.getKey() + " stopped during startup: " + reasonOf(ended));
+                        "broker " + entry.getKey() + " stopped during startup: " + ended.join());
             }
         }
     }
 
-    private static String reasonOf(CompletableFuture<Broker.Termination> ended) {
-        return ended.join().reason();
-    }
-
-    private BrokerSettings settingsOf(int brokerId) {
-        @Nullable BrokerSettings found = settings.get(brokerId);
+    private EmbeddedBroker.Launcher launcherOf(int brokerId) {
+        EmbeddedBroker.Launcher found = launchers.get(brokerId);
         if (found == null) {
             throw new IllegalArgumentException(
-                    "unknown broker " + brokerId + "; the cluster has brokers " + settings.keySet());
+                    "unknown broker " + brokerId + "; the cluster has brokers " + launchers.keySet());
         }
         return found;
     }

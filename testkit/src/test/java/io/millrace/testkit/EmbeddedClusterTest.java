@@ -12,7 +12,6 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendResult;
-import io.millrace.node.config.InvalidSettingsException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import java.io.IOException;
@@ -127,10 +126,22 @@ class EmbeddedClusterTest {
     }
 
     @Test
+    void theBrokersLibrariesAndSettingsAreNotOnTheApplicationsClassPath() {
+        assertThat(List.of(
+                        "reference.conf",
+                        "logback.xml",
+                        "META-INF/services/ch.qos.logback.classic.spi.Configurator",
+                        "akka/actor/ActorSystem.class",
+                        "io/netty/channel/Channel.class",
+                        "com/fasterxml/jackson/core/JsonParser.class"))
+                .allMatch(resource -> ClassLoader.getSystemResource(resource) == null);
+    }
+
+    @Test
     void invalidArgumentsAreRejected() {
         assertThatIllegalArgumentException().isThrownBy(() -> EmbeddedCluster.start(2));
         assertThatThrownBy(() -> EmbeddedCluster.start(1, Map.of("millrace.segment-size", "much")))
-                .isInstanceOf(InvalidSettingsException.class)
+                .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("segment-size");
     }
 

@@ -51,7 +51,8 @@ public final class Main implements Callable<Integer> {
     static final int EXIT_REFUSED = 1;
     static final int EXIT_CONFIGURATION = 2;
 
-    private static final Logger LOG = LoggerFactory.getLogger(Main.class);
+    /** Not static, because {@link #main} must first select the logging configuration. */
+    private final Logger log = LoggerFactory.getLogger(Main.class);
 
     @Option(
             names = {"-c", "--config"},
@@ -77,8 +78,11 @@ public final class Main implements Callable<Integer> {
 
     private Main() {}
 
-    /** Runs {@code bin/millrace broker start}. */
+    /** Runs a broker until it is stopped, and then exits the JVM. {@code --help} lists the arguments. */
     public static void main(String[] arguments) {
+        Logging.selectConfiguration();
+        // The default on two cores is 1, and then every CompletableFuture.*Async call starts a new thread.
+        System.getProperties().putIfAbsent("java.util.concurrent.ForkJoinPool.common.parallelism", "2");
         // The JDK offers this only for the whole process. A renegotiation is expensive, and could change the identity.
         System.setProperty("jdk.tls.rejectClientInitiatedRenegotiation", "true");
         // By default, a peer whose name does not exist yet stays unreachable for longer than the bootstrap delay.
@@ -158,7 +162,7 @@ public final class Main implements Callable<Integer> {
                 }
                 // Someone may free space or inodes. After an earlier start, it may also be a network or DNS outage.
                 Duration delay = backoff.next(Duration.ZERO);
-                LOG.warn("{}; retrying in {} s", e.getMessage(), delay.toSeconds());
+                log.warn("{}; retrying in {} s", e.getMessage(), delay.toSeconds());
                 watchdog.sleepBeforeRestart(delay);
                 continue;
             }
@@ -169,14 +173,14 @@ public final class Main implements Callable<Integer> {
             if (termination.kind() == Broker.Termination.Kind.STOPPED) {
                 return 0;
             } else if (!termination.kind().isRestartable()) {
-                LOG.error("{}", termination.reason());
+                log.error("{}", termination.reason());
                 return termination.kind() == Broker.Termination.Kind.MISCONFIGURED ? EXIT_CONFIGURATION : EXIT_REFUSED;
             }
             Duration delay = backoff.next(readyFor);
-            LOG.warn("{}; restarting in {} s", termination.reason(), delay.toSeconds());
+            log.warn("{}; restarting in {} s", termination.reason(), delay.toSeconds());
             watchdog.sleepBeforeRestart(delay);
             if (termination.kind() == Broker.Termination.Kind.OUT_OF_SPACE) {
-                LOG.warn("Waiting for free space and inodes on the disk of {}", settings.dataDir());
+                log.warn("Waiting for free space and inodes on the disk of {}", settings.dataDir());
                 FreeSpaceWaiter.await(settings.dataDir());
             }
         }

@@ -110,7 +110,8 @@ final class ProcessResources implements AutoCloseable {
     ActorSystemSetup actorSystemSetup() {
         PeerId self = listeners.peers().self();
         ActorSystemSetup setup = ActorSystemSetup.create(
-                BootstrapSetup.create(AkkaMembers.withBootId(settings.akka(), self.bootId())),
+                BootstrapSetup.create(AkkaMembers.withBootId(settings.akka(), self.bootId()))
+                        .withClassloader(ProcessResources.class.getClassLoader()),
                 PeerMessaging.setup(listeners.peers()),
                 management,
                 bootstrap,

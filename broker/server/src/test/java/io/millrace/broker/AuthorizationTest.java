@@ -254,6 +254,7 @@ class AuthorizationTest {
                 .replace("{route}", group)
                 .replace("{group}", group)
                 .replace("{id}", group)
+                .replace("{entityType}", "replica-1")
                 .replace("{partition}", "0");
         String json = fill(body(rpc));
 
@@ -510,6 +511,7 @@ class AuthorizationTest {
         assertThat(alice.send("GET /api/v1/groups/mixed", "")).contains(DENIED).doesNotContain("secret");
         assertThat(admin.send("GET /metrics", "")).contains("topic=\"secret\"");
         assertThat(alice.send("GET /metrics", "")).contains("topic=\"public\"").doesNotContain("secret");
+        assertThat(alice.send("GET /cluster/shards", "")).contains("replica-1").doesNotContain("secret");
         assertThat(alice.send("GET /api/v1/controller", "")).doesNotContain("secret", "topic-", "user-");
     }
 

@@ -204,6 +204,8 @@ class ManagementTest extends SingleBrokerTestBase {
         Map<String, String> examples = Map.of(
                 "{topic}",
                 topic,
+                "{entityType}",
+                "replica-1",
                 "{partition}",
                 "0",
                 "{route}",

@@ -17,7 +17,7 @@ import java.util.Optional;
  * An Akka serializer that writes Jackson CBOR with a type's {@link SerialName} as the manifest. Akka's own Jackson
  * serializer uses the class name, which would make every rename a format change.
  *
- * <p>Each module lists the top-level classes that are or contain such types in its {@code reference.conf}, under
+ * <p>Each module lists the top-level classes that are or contain such types in its {@code millrace-akka.conf}, under
  * {@code akka.serialization.millrace-cbor.classes}. Only these types can be serialized or deserialized. The object
  * mapper is Akka's, so {@code akka.serialization.jackson} configures it. Thread-safe.
  */

@@ -324,7 +324,10 @@ class CliWithBrokersTest {
                 if (!path.getValue().has("get") || path.getValue().toString().matches(".*(text/plain|/yaml).*")) {
                     continue;
                 }
-                String page = path.getKey().replace("{partition}", "0").replaceAll("\\{\\w+}", "json");
+                String page = path.getKey()
+                        .replace("{entityType}", "replica-1")
+                        .replace("{partition}", "0")
+                        .replaceAll("\\{\\w+}", "json");
                 convention.check(page, JSON.readTree(get(1, page)));
             }
         }

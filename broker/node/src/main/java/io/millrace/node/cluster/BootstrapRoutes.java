@@ -20,7 +20,7 @@ import java.util.function.Function;
 
 /**
  * The HTTP routes of {@link BootstrapService}. Akka Management creates this class by its name in
- * {@code reference.conf}.
+ * {@code millrace-akka.conf}.
  *
  * <p>In a secure cluster, the HTTP server admits only brokers to these routes. The routes then check that the broker id
  * in a request is the one in the caller's certificate.

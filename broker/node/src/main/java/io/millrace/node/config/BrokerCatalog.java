@@ -19,7 +19,6 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 
 import com.typesafe.config.Config;
-import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValue;
 import io.millrace.controller.config.CoordinatorCount;
 import io.millrace.controller.metadata.TopicSettings;
@@ -48,8 +47,7 @@ public final class BrokerCatalog {
             HoconType.matching("one of " + CompressionTypes.ANY, name -> CompressionTypes.forName(name)
                     .isPresent());
 
-    /** Unresolved, because system properties override the resolved reference. The library caches the parsed files. */
-    private static final Config REFERENCE = ConfigFactory.defaultReferenceUnresolved();
+    private static final Config REFERENCE = BuiltInDefaults.REFERENCE;
 
     private static final List<Setting<?>> DEFINED = List.of(
             define("broker-id", STATIC, ints(0, BROKER_ID_MAX), "broker.id"),

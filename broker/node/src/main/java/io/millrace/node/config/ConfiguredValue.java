@@ -102,6 +102,8 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
      * class path resources.
      */
     private static boolean isBuiltIn(ConfigOrigin origin) {
-        return origin.filename() == null || origin.filename().endsWith("reference.conf");
+        return origin.filename() == null
+                || origin.filename().endsWith("reference.conf")
+                || origin.filename().endsWith(BuiltInDefaults.AKKA_OVERRIDES);
     }
 }

@@ -33,7 +33,7 @@ final class MachineDefaults {
 
     /** Returns the defaults that replace those in reference.conf. */
     static Config of(int cores, long heapBytes) {
-        Config reference = ConfigFactory.defaultReferenceUnresolved();
+        Config reference = BuiltInDefaults.REFERENCE;
         Map<String, Integer> forCores =
                 cores > reference.getInt(ROUTERS) ? Map.of(ROUTERS, Math.min(cores, ROUTERS_MAX)) : Map.of();
         Map<String, Long> forHeap = new HashMap<>(

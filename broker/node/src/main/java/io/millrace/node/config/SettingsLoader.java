@@ -10,13 +10,10 @@ import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
 import io.millrace.protocol.record.RecordLimits;
-import java.io.IOException;
-import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -58,13 +55,13 @@ public final class SettingsLoader {
             "the native protocol now uses millrace.client.advertised-port; delete the setting and its port mapping");
 
     private final List<String> problems = new ArrayList<>();
-    private final Config reference = ConfigFactory.defaultReference();
+    private final Config reference = BuiltInDefaults.forActorSystem();
     /** The default value of every setting under {@code millrace}, by key. */
     private final Map<String, ConfigValue> known = new TreeMap<>();
 
     private SettingsLoader() {
-        // Use the unresolved reference. In the resolved one, system properties add keys and replace lists with strings.
-        ConfigFactory.defaultReferenceUnresolved()
+        // Use the unresolved reference. In the resolved one, system properties add keys.
+        BuiltInDefaults.REFERENCE
                 .withOnlyPath(ROOT)
                 .resolve()
                 .getConfig(ROOT)
@@ -108,7 +105,6 @@ public final class SettingsLoader {
             Config defaults = MachineDefaults.of(
                             Runtime.getRuntime().availableProcessors(),
                             Runtime.getRuntime().maxMemory())
-                    .withFallback(millraceReferenceConfigs())
                     .withFallback(reference);
             return given.withFallback(
                             defaultRequestSize(given.withFallback(defaults).resolve()))
@@ -138,26 +134,6 @@ public final class SettingsLoader {
         } catch (ConfigException | IllegalArgumentException e) {
             return ConfigFactory.empty(); // SettingsReader reports the invalid value.
         }
-    }
-
-    /**
-     * Returns the {@code reference.conf} files of Millrace's own modules, to be applied over those of the libraries.
-     * They override some Akka defaults, and otherwise the class path order would decide which value wins.
-     */
-    private Config millraceReferenceConfigs() {
-        Config own = ConfigFactory.empty();
-        try {
-            for (URL url :
-                    Collections.list(SettingsLoader.class.getClassLoader().getResources("reference.conf"))) {
-                Config one = ConfigFactory.parseURL(url);
-                if (one.hasPath(ROOT)) {
-                    own = own.withFallback(one);
-                }
-            }
-        } catch (IOException e) {
-            problems.add("cannot read the built-in defaults: " + e.getMessage());
-        }
-        return own;
     }
 
     private Config parseFile(Path file) {

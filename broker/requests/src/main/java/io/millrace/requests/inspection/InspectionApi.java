@@ -19,6 +19,7 @@ import io.millrace.node.routing.Leader;
 import io.millrace.node.routing.LeaderView;
 import io.millrace.node.storage.DataDirectory;
 import io.millrace.node.storage.DiskReport;
+import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.PartitionKey;
@@ -494,11 +495,8 @@ public final class InspectionApi {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         BrokerSettings settings = sources.settings().get();
         int broker = settings.brokerId();
-        List<ReplicaId> replicas = metadata().topics().values().stream()
-                .filter(topic -> access.visibleTopics(context).test(topic.name()))
-                .flatMap(topic -> IntStream.range(0, topic.partitionCount())
-                        .filter(number -> topic.hasReplicaOn(broker, number) && selected.test(topic.name(), number))
-                        .mapToObj(number -> new ReplicaId(topic.name(), topic.id(), number, broker)))
+        List<ReplicaId> replicas = visibleReplicas(broker, context)
+                .filter(replica -> selected.test(replica.topic(), replica.partition()))
                 .toList();
         return sources.inspection()
                 .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
@@ -513,6 +511,52 @@ public final class InspectionApi {
                                         .map(LocalReplica::of)
                                         .orElseGet(() -> LocalReplica.onDisk(settings.dataDir(), replica)))
                                 .toList()));
+    }
+
+    /**
+     * Returns the host of the controller singleton, and the sharded replicas of the topics that the caller may describe.
+     *
+     * @param entityTypes selects the brokers, by the name of their entity type
+     */
+    public CompletionStage<Views.Shards> shards(Predicate<String> entityTypes, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        SortedMap<Integer, List<ReplicaId>> byBroker = new TreeMap<>();
+        metadata().brokers().keySet().stream()
+                .filter(broker -> entityTypes.test(ReplicaSharding.entityType(broker)))
+                .forEach(broker ->
+                        byBroker.put(broker, visibleReplicas(broker, context).toList()));
+        List<ReplicaId> all = byBroker.values().stream().flatMap(List::stream).toList();
+        return sources.inspection()
+                .inspectForClient(all.size(), () -> all, TIMEOUT)
+                .thenApply(statuses -> new Views.Shards(
+                        metadata().controllerId(),
+                        byBroker.entrySet().stream()
+                                .map(hosted -> region(hosted.getKey(), hosted.getValue(), statuses))
+                                .toList()));
+    }
+
+    private Views.ShardRegion region(
+            int broker, List<ReplicaId> replicas, Map<ReplicaId, Optional<PartitionStatus>> statuses) {
+        List<Views.ShardedReplica> entities = new ArrayList<>();
+        for (ReplicaId replica : replicas) {
+            Optional<PartitionStatus> status = statuses.getOrDefault(replica, Optional.empty());
+            entities.add(new Views.ShardedReplica(
+                    replica.entityId(),
+                    replica.topic(),
+                    replica.partition(),
+                    status.map(PartitionStatus::state),
+                    status.map(PartitionStatus::role)));
+        }
+        return new Views.ShardRegion(
+                ReplicaSharding.entityType(broker), broker, sources.alive().test(broker), entities);
+    }
+
+    private Stream<ReplicaId> visibleReplicas(int broker, RequestContext context) {
+        return metadata().topics().values().stream()
+                .filter(topic -> access.visibleTopics(context).test(topic.name()))
+                .flatMap(topic -> IntStream.range(0, topic.partitionCount())
+                        .filter(number -> topic.hasReplicaOn(broker, number))
+                        .mapToObj(number -> new ReplicaId(topic.name(), topic.id(), number, broker)));
     }
 
     private CompletionStage<SortedMap<Integer, Optional<PartitionStatus>>> inspect(

@@ -51,6 +51,21 @@ public final class Views {
     /** The last hour of traffic, up to {@code nowMillis} on this broker's clock. */
     public record History(long nowMillis, long intervalMillis, List<TrafficHistory.Sample> samples) {}
 
+    /**
+     * The actors that Akka Cluster hosts.
+     *
+     * @param controllerId the broker on which the controller singleton last started
+     * @param regions one for each registered broker, ordered by id
+     */
+    public record Shards(OptionalInt controllerId, List<ShardRegion> regions) {}
+
+    /** The shard region of one broker. Its single shard holds the replicas that are assigned to that broker. */
+    public record ShardRegion(String entityType, int brokerId, boolean alive, List<ShardedReplica> replicas) {}
+
+    /** A sharded entity. Its state and its Raft role are empty if it has not responded. */
+    public record ShardedReplica(
+            String entityId, String topic, int partition, Optional<String> state, Optional<String> role) {}
+
     public record Voters(List<Voter> members, int quorumSize) {}
 
     public record Voter(int brokerId, MetadataQuorum.Role role, boolean alive) {}

@@ -22,15 +22,23 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The configuration of the log's destination and format from the broker's settings. Until it is applied,
- * {@code logback.xml} logs to the console. From then on, logging never blocks: each destination has a
+ * {@code millrace-logback.xml} logs to the console. From then on, logging never blocks: each destination has a
  * {@link NonBlockingAppender}.
  */
 public final class Logging {
+    /** The resource with the broker's log levels. Named {@code logback.xml}, it would configure any application. */
+    public static final String CONFIGURATION = "millrace-logback.xml";
+
     private static final long FILE_BYTES_MAX = 64L << 20;
     private static final long ALL_FILES_BYTES_MAX = 1L << 30;
     private static final int DAYS_KEPT = 14;
 
     private Logging() {}
+
+    /** Selects the broker's Logback file, unless the operator has selected one. Call it before creating any logger. */
+    public static void selectConfiguration() {
+        System.getProperties().putIfAbsent("logback.configurationFile", CONFIGURATION);
+    }
 
     /** Configures logging for a process that runs only this broker. */
     public static void configure(BrokerSettings settings) {
@@ -42,7 +50,7 @@ public final class Logging {
     }
 
     static void configure(BrokerSettings settings, LoggerContext context) {
-        // Used by the patterns here and in logback.xml.
+        // Used by the patterns here and in millrace-logback.xml.
         context.putProperty("broker", Integer.toString(settings.brokerId()));
         boolean json = settings.logFormat() == BrokerSettings.LogFormat.JSON;
         Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);

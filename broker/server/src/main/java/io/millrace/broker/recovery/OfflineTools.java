@@ -1,5 +1,6 @@
 package io.millrace.broker.recovery;
 
+import io.millrace.broker.logging.Logging;
 import io.millrace.node.storage.StartupException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -28,6 +29,7 @@ public final class OfflineTools {
 
     /** Runs {@code bin/millrace log} or {@code bin/millrace recover}. */
     public static void main(String[] arguments) {
+        Logging.selectConfiguration();
         System.exit(run(System.out, System.err, arguments));
     }
 

@@ -18,7 +18,7 @@ class LogbackXmlTest {
     void akkaUnreachableWarningsAndTheS3ClientAreSuppressed() throws Exception {
         JoranConfigurator configurator = new JoranConfigurator();
         configurator.setContext(context);
-        configurator.doConfigure(Objects.requireNonNull(Logging.class.getResource("/logback.xml")));
+        configurator.doConfigure(Objects.requireNonNull(Logging.class.getResource("/millrace-logback.xml")));
         Marker unreachable = MarkerFactory.getMarker("akkaUnreachable");
         Marker other = MarkerFactory.getMarker("akkaSbrDowning");
         Logger cluster = context.getLogger("akka.cluster.Cluster");

@@ -66,7 +66,7 @@ class LoggingTest {
     void textFormatIncludesBrokerId() throws Exception {
         JoranConfigurator configurator = new JoranConfigurator();
         configurator.setContext(context);
-        configurator.doConfigure(Objects.requireNonNull(Logging.class.getResource("/logback.xml")));
+        configurator.doConfigure(Objects.requireNonNull(Logging.class.getResource("/millrace-logback.xml")));
         var console = (ConsoleAppender<ILoggingEvent>)
                 context.getLogger(Logger.ROOT_LOGGER_NAME).getAppender("CONSOLE");
         assertThat(line(console)).endsWith(" INFO  [broker ?] LoggingTest hello\n");

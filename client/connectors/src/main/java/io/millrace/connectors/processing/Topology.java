@@ -5,8 +5,6 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.common.ErrorCode;
-import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
@@ -131,31 +129,27 @@ public final class Topology {
         plans.keySet().stream()
                 .filter(name -> !internalTopics.containsKey(name))
                 .forEach(name -> known.put(name, admin.describeTopic(name)));
-        findOrCreate(
-                admin,
-                new NewTopic(
-                        rejectedTopic(),
-                        1,
-                        known.values().stream()
-                                .mapToInt(TopicDescription::replicationFactor)
-                                .max()
-                                .orElseThrow()));
+        admin.createTopicIfAbsent(new NewTopic(
+                rejectedTopic(),
+                1,
+                known.values().stream()
+                        .mapToInt(TopicDescription::replicationFactor)
+                        .max()
+                        .orElseThrow()));
         internalTopics.forEach((name, internal) -> {
             TopicDescription input = Objects.requireNonNull(known.get(internal.input()));
             int partitions = input.partitions().size();
             // These override the broker's defaults. Deduplication would drop repeated events.
-            TopicDescription topic = findOrCreate(
-                    admin,
-                    new NewTopic(name, partitions, input.replicationFactor())
-                            .withConfigs(Map.of(
-                                    "cleanup.policy",
-                                    internal.cleanupPolicy(),
-                                    "flush.policy",
-                                    "commit",
-                                    "deduplication.window.ms",
-                                    "off",
-                                    "segment.bytes",
-                                    Integer.toString(32 << 20))));
+            TopicDescription topic = admin.createTopicIfAbsent(new NewTopic(name, partitions, input.replicationFactor())
+                    .withConfigs(Map.of(
+                            "cleanup.policy",
+                            internal.cleanupPolicy(),
+                            "flush.policy",
+                            "commit",
+                            "deduplication.window.ms",
+                            "off",
+                            "segment.bytes",
+                            Integer.toString(32 << 20))));
             if (topic.partitions().size() != partitions
                     || !topic.configs().getOrDefault("cleanup.policy", "delete").equals(internal.cleanupPolicy())) {
                 throw new IllegalStateException("Topic '" + name + "' must have cleanup.policy="
@@ -164,27 +158,6 @@ public final class Topology {
             }
             known.put(name, topic);
         });
-    }
-
-    /** Describes first, so that an application whose topics exist needs no right to create them. */
-    private static TopicDescription findOrCreate(Admin admin, NewTopic topic) {
-        try {
-            return admin.describeTopic(topic.name());
-        } catch (MillraceException e) {
-            rethrowUnless(ErrorCode.UNKNOWN_TOPIC, e);
-        }
-        try {
-            return admin.createTopic(topic);
-        } catch (MillraceException e) {
-            rethrowUnless(ErrorCode.TOPIC_ALREADY_EXISTS, e);
-            return admin.describeTopic(topic.name());
-        }
-    }
-
-    private static void rethrowUnless(ErrorCode expected, MillraceException e) {
-        if (e.errorCode() != expected) {
-            throw e;
-        }
     }
 
     String addInternalTopic(String suffix, String input, String cleanupPolicy) {

@@ -1,5 +1,6 @@
 package io.millrace.client.admin;
 
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
@@ -72,6 +73,34 @@ public interface Admin {
      *     TOPIC_ALREADY_EXISTS, INVALID_REQUEST for invalid settings or unusable brokers, or a common error
      */
     TopicDescription createTopic(NewTopic newTopic);
+
+    /**
+     * Creates a topic unless it already exists. An existing topic keeps its partitions and settings, and the caller then
+     * needs no permission to create it.
+     *
+     * @param topic the topic to create
+     * @return the new or the existing topic
+     * @throws MillraceException with the errors of {@link #createTopic(NewTopic)}, except TOPIC_ALREADY_EXISTS
+     */
+    default TopicDescription createTopicIfAbsent(NewTopic topic) {
+        try {
+            return describeTopic(topic.name());
+        } catch (MillraceException e) {
+            rethrowUnless(ErrorCode.UNKNOWN_TOPIC, e);
+        }
+        try {
+            return createTopic(topic);
+        } catch (MillraceException e) {
+            rethrowUnless(ErrorCode.TOPIC_ALREADY_EXISTS, e);
+            return describeTopic(topic.name());
+        }
+    }
+
+    private static void rethrowUnless(ErrorCode expected, MillraceException e) {
+        if (e.errorCode() != expected) {
+            throw e;
+        }
+    }
 
     /**
      * Creates a topic with an explicit wait for leaders. A topic with thousands of partitions may need a longer wait

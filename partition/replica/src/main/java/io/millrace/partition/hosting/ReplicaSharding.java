@@ -41,7 +41,7 @@ public final class ReplicaSharding {
      */
     public ReplicaSharding(
             ActorSystem<?> system, int brokerId, Function<ReplicaId, Optional<Behavior<ReplicaMessage>>> behavior) {
-        EntityTypeKey<ReplicaMessage> key = EntityTypeKey.create(ReplicaMessage.class, "replica-" + brokerId);
+        EntityTypeKey<ReplicaMessage> key = EntityTypeKey.create(ReplicaMessage.class, entityType(brokerId));
         this.region = ClusterSharding.get(system)
                 .init(Entity.of(key, entity -> {
                             running.complete(true);
@@ -55,6 +55,11 @@ public final class ReplicaSharding {
                         .withRole(BrokerRole.of(brokerId))
                         .withMessageExtractor(new HashCodeMessageExtractor<ReplicaMessage>(1)));
         region.tell(new ShardingEnvelope<>(PROBE, ReplicaMessage.Open.INSTANCE));
+    }
+
+    /** Returns the name of a broker's entity type. */
+    public static String entityType(int brokerId) {
+        return "replica-" + brokerId;
     }
 
     /** Completes when the shard has started. */

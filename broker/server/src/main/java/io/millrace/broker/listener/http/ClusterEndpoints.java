@@ -14,6 +14,13 @@ final class ClusterEndpoints {
 
     static List<HttpEndpoint> endpoints(InspectionApi api) {
         return List.of(
+                asyncJson(
+                        "/cluster/shards",
+                        Views.Shards.class,
+                        request -> api.shards(entityType -> true, request.caller())),
+                asyncJson("/cluster/shards/{entityType}", Views.ShardRegion.class, request -> api.shards(
+                                request.parameter(0)::equals, request.caller())
+                        .thenApply(ClusterEndpoints::onlyRegion)),
                 json("/api/v1/brokers", Views.Brokers.class, request -> api.brokers(request.caller())),
                 asyncJson("/api/v1/status", Views.ClusterStatus.class, request -> api.status(request.caller())),
                 json("/api/v1/history", Views.History.class, request -> api.history(request.caller())),
@@ -41,6 +48,13 @@ final class ClusterEndpoints {
                         Views.PartitionPage.class,
                         request ->
                                 api.partition(request.parameter(0), number(request.parameter(1)), request.caller())));
+    }
+
+    private static Views.ShardRegion onlyRegion(Views.Shards shards) {
+        return shards.regions().stream()
+                .findFirst()
+                .orElseThrow(() -> new ErrorResponses.HttpException(
+                        404, "NOT_FOUND", "no broker has this entity type; /cluster/shards lists them"));
     }
 
     private static int number(String text) {

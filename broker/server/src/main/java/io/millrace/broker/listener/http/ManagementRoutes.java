@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.http;
 
 import akka.actor.ExtendedActorSystem;
+import akka.cluster.Cluster;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
@@ -10,6 +11,7 @@ import akka.http.javadsl.model.MediaType;
 import akka.http.javadsl.model.headers.Allow;
 import akka.http.javadsl.server.AllDirectives;
 import akka.http.javadsl.server.Route;
+import akka.management.cluster.javadsl.ClusterHttpManagementRoutes;
 import akka.management.javadsl.ManagementRouteProvider;
 import akka.management.javadsl.ManagementRouteProviderSettings;
 import io.millrace.node.error.ApiException;
@@ -23,11 +25,12 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * The router that dispatches HTTP requests to an {@link HttpEndpoint}. Akka Management creates this class by its name
- * in {@code reference.conf}.
+ * in {@code millrace-akka.conf}.
  */
 public final class ManagementRoutes extends AllDirectives implements ManagementRouteProvider {
     private final List<HttpEndpoint> endpoints;
     private final boolean allowsChanges;
+    private final Route akkaClusterRoutes;
 
     public ManagementRoutes(ExtendedActorSystem system) {
         ManagementBackend.Components components = system.settings()
@@ -40,6 +43,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                         components.apis().schemas(), components.apis().clusterId())
                 .endpoints());
         this.allowsChanges = components.allowsChanges();
+        this.akkaClusterRoutes = ClusterHttpManagementRoutes.readOnly(Cluster.get(system));
     }
 
     /** Returns the endpoints of the OpenAPI document. Confluent specifies those of the schema registry. */
@@ -59,10 +63,12 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return extractRequest(request -> {
             List<String> segments = new ArrayList<>();
             request.getUri().pathSegments().forEach(segments::add);
-            boolean isOtherProviders =
-                    !segments.isEmpty() && ManagementServer.OTHER_PROVIDERS.containsKey(segments.get(0));
+            boolean isOtherProviders = !segments.isEmpty()
+                    && ManagementServer.OTHER_PROVIDERS.containsKey(segments.get(0))
+                    && endpoints.stream()
+                            .allMatch(endpoint -> endpoint.match(segments).isEmpty());
             return isOtherProviders
-                    ? reject() // handled by a later route provider
+                    ? akkaClusterRoutes // they reject /bootstrap, which has its own provider
                     : completeWithFuture(dispatch(request, segments)
                             .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown))));
         });

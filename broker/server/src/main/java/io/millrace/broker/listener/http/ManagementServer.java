@@ -92,7 +92,7 @@ public final class ManagementServer {
      * @param bodiesBytesMax the limit on all partly received bodies
      */
     record Limits(int connectionsMax, Duration requestInterval, Duration bodyTimeout, long bodiesBytesMax) {
-        /** Derives the limits from Akka's, which bound the headers and are set in {@code reference.conf}. */
+        /** Derives the limits from Akka's, which bound the headers and are set in {@code millrace-akka.conf}. */
         static Limits of(Config config) {
             Config akka = config.getConfig("akka.http.server");
             // Two thirds, so that Akka accepts new connections while evicted ones are closing.

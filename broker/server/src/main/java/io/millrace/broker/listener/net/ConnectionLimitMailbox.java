@@ -27,7 +27,7 @@ import scala.Option;
 public final class ConnectionLimitMailbox implements MailboxType, ProducesMessageQueue<ConnectionLimitMailbox.Queue> {
     private final Optional<ConnectionLimits> limits;
 
-    /** Called by Akka, which finds this class in {@code reference.conf}. */
+    /** Called by Akka, which finds this class in {@code millrace-akka.conf}. */
     public ConnectionLimitMailbox(ActorSystem.Settings settings, Config config) {
         this.limits = settings.setup().get(ConnectionLimits.class);
     }

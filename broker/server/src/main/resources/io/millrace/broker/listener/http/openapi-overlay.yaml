@@ -105,6 +105,13 @@ paths:
       responses: {"200": {content: {application/json: {schema: {type: object, additionalProperties: false}}}}}
   /api/v1/brokers:
     get: {operationId: brokers, summary: List the brokers and whether this broker can reach them}
+  /cluster/shards:
+    get:
+      operationId: shards
+      summary: Get the host of the controller singleton, and the sharded replicas of every broker
+      description: The state and the role of a replica that does not respond within two seconds are null.
+  /cluster/shards/{entityType}:
+    get: {operationId: shardRegion, summary: "Get the sharded replicas of one broker, such as those of replica-2"}
   /api/v1/voters:
     get: {operationId: voters, summary: List the metadata voters and any change in progress (AdminService.ListVoters)}
   /api/v1/controller:
