@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, fast, rotation, slow, quickstart, secure, ecosystem, chaos]
+        stage: [lint, fast, rotation, slow, quickstart, java, secure, ecosystem, chaos]
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.stage }}

@@ -495,7 +495,7 @@ print_next_steps() {
   echo
   echo "HTTP, on each broker:"
   for id in $BROKER_IDS; do
-    echo "  http${secure:+s}://127.0.0.1:$(http_port "$id")/ready   /cluster/members   /api/v1/brokers   /api/v1/topics"
+    echo "  http${secure:+s}://127.0.0.1:$(http_port "$id")/ready   /cluster/members   /cluster/shards   /api/v1/topics"
   done
   [ -z "$secure" ] || cat <<EOF
 
