@@ -501,6 +501,8 @@ public final class MillraceClient implements AutoCloseable {
         private @Nullable Duration firstContactTimeout;
         private RetryPolicy retryPolicy = RetryPolicy.DEFAULT;
         private String rack = "";
+private String clientId = "millrace-java-" + ProcessHandle.current().pid();
+private Duration shutdownTimeout = Duration.ofSeconds(30);
         private String clusterId = "";
         private long roleVersion;
         private Transport transport = Transport.AUTO;
@@ -559,8 +561,9 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Sets how long to retry while no broker has ever responded. A short value reports a wrong address sooner. The
-         * default is the {@link #timeout}.
+         * Makes calls and consumers give up if no broker has ever responded within this time. A queue consumer then
+         * also gives up if its first attempt to join fails. This suits tools, which should report a wrong address. By
+         * default, a call waits for the {@link #timeout}, and a consumer waits until it is closed.
          *
          * @param newFirstContactTimeout the time limit for a call until the first response of any broker
          * @return this builder
@@ -571,6 +574,28 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
+ * Sets how long closing waits for a running handler of {@code forEach}, a transactional processor or a
+ * half-message checker. The handler is then interrupted, and its records are delivered again. The default is 30
+ * seconds. Queue consumers use {@link QueueSettings#shutdownTimeout} instead.
+ *
+ * @param newShutdownTimeout a positive duration
+ * @return this builder
+ */
+public Builder shutdownTimeout(Duration newShutdownTimeout) { shutdownTimeout = newShutdownTimeout; return this; }
+
+/**
+ * Sets the name under which operators see this client's members of groups. The default is
+ * {@code millrace-java-PID}.
+ *
+ * @param newClientId 1 to 249 printable ASCII characters, without spaces; it need not be unique
+ * @return this builder
+ * @throws IllegalArgumentException if the id is invalid
+ */
+public Builder clientId(String newClientId) {
+if (!newClientId.matches("[!-~]{1,249}")) { throw new IllegalArgumentException("clientId is '" + newClientId + "', but must have 1 to 249 printable ASCII characters, without spaces"); }
+clientId = newClientId; return this; }
+
+/**
          * Sets the backoff between attempts. The default is {@link RetryPolicy#DEFAULT}.
          *
          * @param newRetryPolicy the initial and maximum backoff, and the jitter
@@ -689,12 +714,11 @@ public final class MillraceClient implements AutoCloseable {
                     bootstrap,
                     timeout,
                     attemptTimeout,
-                    firstContactTimeout == null ? timeout : firstContactTimeout,
+                    firstContactTimeout,
                     METADATA_AGE_MAX,
                     retryPolicy,
                     rack,
-                    transport,
-                    tracing);
+                    transport, tracing, clientId, shutdownTimeout);
             // The pool is unbounded, so that a callback that waits for another call cannot block that call.
             ExecutorService executor = ClientThreads.pool();
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);

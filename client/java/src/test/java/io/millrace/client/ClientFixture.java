@@ -69,7 +69,7 @@ public final class ClientFixture implements AutoCloseable {
                 RetryPolicy.DEFAULT,
                 rack,
                 Transport.GRPC,
-                Tracing.NONE);
+                Tracing.NONE, "test", Duration.ofSeconds(30));
         return new MillraceClient(
                 settings,
                 address -> {

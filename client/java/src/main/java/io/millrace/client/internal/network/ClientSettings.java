@@ -1,5 +1,6 @@
 package io.millrace.client.internal.network;
 
+import org.jspecify.annotations.Nullable;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.RetryPolicy;
@@ -14,12 +15,12 @@ public record ClientSettings(
         List<HostPort> bootstrap,
         Duration timeout,
         Duration attemptTimeout,
-        Duration firstContactTimeout,
+        @Nullable Duration firstContactTimeout,
         Duration metadataMaxAge,
         RetryPolicy retryPolicy,
         String rack,
         Transport transport,
-        Tracing tracing) {
+        Tracing tracing, String clientId, Duration shutdownTimeout) {
     public ClientSettings {
         bootstrap = List.copyOf(bootstrap);
         if (bootstrap.isEmpty()) {
@@ -27,12 +28,16 @@ public record ClientSettings(
         }
         timeout = Durations.bounded(timeout);
         attemptTimeout = Durations.bounded(attemptTimeout);
-        firstContactTimeout = Durations.bounded(firstContactTimeout);
+        shutdownTimeout = Durations.bounded(shutdownTimeout);
+requirePositive("shutdownTimeout", shutdownTimeout);
         requirePositive("timeout", timeout);
         requirePositive("attemptTimeout", attemptTimeout);
     }
 
-    private static void requirePositive(String name, Duration value) {
+    /** Returns whether a caller that has waited this long for its first response must give up. */
+public boolean isFirstContactOverdue(Duration waited) { return firstContactTimeout != null && waited.compareTo(firstContactTimeout) >= 0; }
+
+private static void requirePositive(String name, Duration value) {
         if (value.isNegative() || value.isZero()) {
             throw new IllegalArgumentException(name + " is " + value + ", but must be positive");
         }

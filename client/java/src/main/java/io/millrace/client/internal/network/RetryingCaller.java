@@ -208,11 +208,10 @@ public final class RetryingCaller implements AutoCloseable {
      * that would otherwise wait indefinitely.
      *
      * @param sinceNanos when the caller started waiting
-     * @throws MillraceException CONNECTION_FAILED, once the first-contact timeout has expired
+     * @throws MillraceException CONNECTION_FAILED, if the client has a first-contact timeout that has expired
      */
     public void checkFirstContact(long sinceNanos) {
-        Duration firstContactTimeout = settings.firstContactTimeout();
-        if (timers.nanoTime() - sinceNanos >= firstContactTimeout.toNanos()
+        if (settings.isFirstContactOverdue(Duration.ofNanos(timers.nanoTime() - sinceNanos))
                 && connections.haveAllFailed(metadata.addresses())) {
             String addresses =
                     metadata.addresses().stream().map(HostPort::toString).collect(Collectors.joining(","));
@@ -469,7 +468,7 @@ public final class RetryingCaller implements AutoCloseable {
             }
             return failure.errorCode() == ErrorCode.CONNECTION_FAILED
                     && connections.haveAllFailed(metadata.addresses())
-                    && elapsed().compareTo(settings.firstContactTimeout()) >= 0;
+                    && settings.isFirstContactOverdue(elapsed());
         }
 
         /** If any broker could have served the call, its rejection says more than a later attempt that was not sent. */
