@@ -36,9 +36,12 @@ final class LevelDb implements AutoCloseable {
     /** The text that identifies corruption in LevelDB's error messages. */
     private static final String CORRUPTION = "Corruption";
 
-    /** LevelDB reports a missing manifest, and a read beyond the end of a shortened table, as ordinary I/O errors. */
+    /**
+     * LevelDB does not report all damage as corruption. A missing manifest is an I/O error, and a table that is too short
+     * or has a wrong magic number is an invalid argument.
+     */
     private static final List<String> DAMAGE_MESSAGES =
-            List.of(CORRUPTION, "No such file or directory", ".sst: Invalid argument");
+            List.of(CORRUPTION, "No such file or directory", "Invalid argument");
 
     private static final ReadOptions VERIFY_CHECKSUMS = new ReadOptions().verifyChecksums(true);
     private static final WriteOptions SYNC = new WriteOptions().sync(true);

@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,28 +47,41 @@ class LevelDbTest {
     /** The journal may lose rows here. The replica table shows that to the replicas. */
     @ParameterizedTest
     @ValueSource(strings = {"CURRENT", "MANIFEST", ".sst", ".log"})
-    void journalOpensAlthoughAFileIsMissingOrShort(String kind) throws IOException {
-        for (int keptQuarters = -1; keptQuarters < 4; keptQuarters++) {
-            File journal = parent.resolve("journal" + keptQuarters).toFile();
-            for (int run = 0; run < 2; run++) {
-                try (LevelDb db = LevelDb.open(journal)) {
-                    db.write(batch -> batch.put(key(1), new byte[200]));
-                }
-            }
-            Path file = files(journal.toPath(), "").stream()
-                    .filter(path -> path.getFileName().toString().contains(kind))
-                    .findFirst()
-                    .orElseThrow();
-            byte[] bytes = Files.readAllBytes(file);
-            Files.delete(file);
-            if (keptQuarters >= 0) {
-                Files.write(file, Arrays.copyOf(bytes, bytes.length * keptQuarters / 4));
-            }
-
-            try (LevelDb db = LevelDb.openOrRecreate(journal)) {
+    void journalOpensAfterAnyDamageToOneFile(String kind) throws IOException {
+        for (int run = 0; run < 2; run++) {
+            try (LevelDb db = LevelDb.open(directory)) {
                 db.write(batch -> batch.put(key(1), new byte[1]));
-                assertThat(rowsIn(db)).isEqualTo(1);
             }
+        }
+        Path file = files(directory.toPath(), "").stream()
+                .filter(path -> path.getFileName().toString().contains(kind))
+                .findFirst()
+                .orElseThrow();
+        byte[] intact = Files.readAllBytes(file);
+
+        assertOpensWith(file, null);
+        for (int at = 0; at < intact.length; at++) {
+            byte[] flipped = intact.clone();
+            flipped[at] ^= 8;
+            assertOpensWith(file, flipped);
+            assertOpensWith(file, Arrays.copyOf(intact, at));
+            assertOpensWith(file, Arrays.copyOf(Arrays.copyOf(intact, at), intact.length));
+        }
+    }
+
+    /** Opens a copy of the journal in which one file has other content, or is missing if that is null. */
+    private void assertOpensWith(Path damaged, byte @Nullable [] content) throws IOException {
+        Path copy = Files.createTempDirectory(parent, "copy");
+        for (Path file : files(directory.toPath(), "")) {
+            if (!file.equals(damaged)) {
+                Files.copy(file, copy.resolve(file.getFileName()));
+            } else if (content != null) {
+                Files.write(copy.resolve(file.getFileName()), content);
+            }
+        }
+        try (LevelDb db = LevelDb.openOrRecreate(copy.toFile())) {
+            db.write(batch -> batch.put(key(1), new byte[1]));
+            assertThat(rowsIn(db)).isEqualTo(1);
         }
     }
 
