@@ -50,6 +50,11 @@
       <artifactId>jackson-datatype-jsr310</artifactId>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.datatype</groupId>
+      <artifactId>jackson-datatype-jdk8</artifactId>
+      <optional>true</optional>
+    </dependency>
     <!-- Only the package io.millrace.client.metrics needs it. -->
     <dependency>
       <groupId>io.micrometer</groupId>

@@ -64,6 +64,7 @@ import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -242,10 +243,12 @@ public final class MillraceClient implements AutoCloseable {
             throw new IllegalArgumentException("A processor needs a group. Set one with ConsumerSettings.withGroup()");
         }
         DefaultTransactionalProcessor processor = new DefaultTransactionalProcessor(
-                newConsumer(consumerSettings.withGroup(group.withAutoCommitInterval(Duration.ZERO))),
+                openConsumer(consumerSettings.withGroup(group.withAutoCommitInterval(Duration.ZERO))),
                 transactionalProducer(transactionalId, transactionSettings),
                 List.copyOf(topics),
-                settings.retryPolicy(),
+                settings,
+                consumerSettings.pollRecordsMax(),
+                Collections.min(List.of(transactionSettings.timeout(), group.maxPollInterval())),
                 records -> settings.tracing().startProcess(group.groupId(), records, 0),
                 timers,
                 random,
@@ -271,6 +274,10 @@ public final class MillraceClient implements AutoCloseable {
      * @return a consumer of raw bytes
      */
     public Consumer newConsumer(ConsumerSettings consumerSettings) {
+        return openConsumer(consumerSettings);
+    }
+
+    private DefaultConsumer openConsumer(ConsumerSettings consumerSettings) {
         DefaultConsumer consumer =
                 new DefaultConsumer(consumerSettings, settings, caller, timers, random, consumers::remove);
         consumers.add(consumer);
@@ -438,6 +445,15 @@ public final class MillraceClient implements AutoCloseable {
     }
 
     /**
+     * Returns the client's tracing, with which an application can start the span for processing a record.
+     *
+     * @return the value of {@link Builder#tracing}, or {@link Tracing#NONE}
+     */
+    public Tracing tracing() {
+        return settings.tracing();
+    }
+
+    /**
      * Returns how long brokers have delayed this client's requests because of its quota.
      *
      * @return the totals since the client was created, for all its producers, consumers and readers
@@ -461,9 +477,11 @@ public final class MillraceClient implements AutoCloseable {
         transactionalProducers.forEach(DefaultTransactionalProducer::checkNotInCallback);
         List<Runnable> steps = new ArrayList<>();
         queues.forEach(DefaultQueueConsumer::beginClose);
+        processors.forEach(DefaultTransactionalProcessor::stop);
         queues.forEach(queue -> steps.add(queue::close));
         processors.forEach(processor -> steps.add(processor::close));
         transactionalProducers.forEach(producer -> steps.add(producer::close));
+        steps.add(() -> consumers.forEach(DefaultConsumer::beginClose));
         consumers.forEach(consumer -> steps.add(consumer::close));
         producers.forEach(producer -> steps.add(producer::close));
         steps.add(caller::close);
@@ -501,8 +519,8 @@ public final class MillraceClient implements AutoCloseable {
         private @Nullable Duration firstContactTimeout;
         private RetryPolicy retryPolicy = RetryPolicy.DEFAULT;
         private String rack = "";
-private String clientId = "millrace-java-" + ProcessHandle.current().pid();
-private Duration shutdownTimeout = Duration.ofSeconds(30);
+        private String clientId = "millrace-java-" + ProcessHandle.current().pid();
+        private Duration shutdownTimeout = Duration.ofSeconds(30);
         private String clusterId = "";
         private long roleVersion;
         private Transport transport = Transport.AUTO;
@@ -574,28 +592,36 @@ private Duration shutdownTimeout = Duration.ofSeconds(30);
         }
 
         /**
- * Sets how long closing waits for a running handler of {@code forEach}, a transactional processor or a
- * half-message checker. The handler is then interrupted, and its records are delivered again. The default is 30
- * seconds. Queue consumers use {@link QueueSettings#shutdownTimeout} instead.
- *
- * @param newShutdownTimeout a positive duration
- * @return this builder
- */
-public Builder shutdownTimeout(Duration newShutdownTimeout) { shutdownTimeout = newShutdownTimeout; return this; }
+         * Sets how long closing waits for a running handler of {@code forEach}, a transactional processor or a
+         * half-message checker. The handler is then interrupted, and its records are delivered again. The default is 30
+         * seconds. Queue consumers use {@link QueueSettings#shutdownTimeout} instead.
+         *
+         * @param newShutdownTimeout a positive duration
+         * @return this builder
+         */
+        public Builder shutdownTimeout(Duration newShutdownTimeout) {
+            shutdownTimeout = newShutdownTimeout;
+            return this;
+        }
 
-/**
- * Sets the name under which operators see this client's members of groups. The default is
- * {@code millrace-java-PID}.
- *
- * @param newClientId 1 to 249 printable ASCII characters, without spaces; it need not be unique
- * @return this builder
- * @throws IllegalArgumentException if the id is invalid
- */
-public Builder clientId(String newClientId) {
-if (!newClientId.matches("[!-~]{1,249}")) { throw new IllegalArgumentException("clientId is '" + newClientId + "', but must have 1 to 249 printable ASCII characters, without spaces"); }
-clientId = newClientId; return this; }
+        /**
+         * Sets the name under which operators see this client's members of groups. The default is
+         * {@code millrace-java-PID}.
+         *
+         * @param newClientId 1 to 249 printable ASCII characters, without spaces; it need not be unique
+         * @return this builder
+         * @throws IllegalArgumentException if the id is invalid
+         */
+        public Builder clientId(String newClientId) {
+            if (!newClientId.matches("[!-~]{1,249}")) {
+                throw new IllegalArgumentException("clientId is '" + newClientId
+                        + "', but must have 1 to 249 printable ASCII characters, without spaces");
+            }
+            clientId = newClientId;
+            return this;
+        }
 
-/**
+        /**
          * Sets the backoff between attempts. The default is {@link RetryPolicy#DEFAULT}.
          *
          * @param newRetryPolicy the initial and maximum backoff, and the jitter
@@ -718,7 +744,10 @@ clientId = newClientId; return this; }
                     METADATA_AGE_MAX,
                     retryPolicy,
                     rack,
-                    transport, tracing, clientId, shutdownTimeout);
+                    transport,
+                    tracing,
+                    clientId,
+                    shutdownTimeout);
             // The pool is unbounded, so that a callback that waits for another call cannot block that call.
             ExecutorService executor = ClientThreads.pool();
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);

@@ -29,6 +29,7 @@ public final class ClientFixture implements AutoCloseable {
 
     private final ExecutorService threads = Executors.newCachedThreadPool(ClientThreads.named("test-client"));
     private final AtomicBoolean outOfMemory = new AtomicBoolean();
+    Duration shutdownTimeout = Duration.ofSeconds(30);
     final MillraceClient client = client(Duration.ofSeconds(10));
 
     /** Makes the next connection attempt fail with an {@code OutOfMemoryError}. */
@@ -69,7 +70,9 @@ public final class ClientFixture implements AutoCloseable {
                 RetryPolicy.DEFAULT,
                 rack,
                 Transport.GRPC,
-                Tracing.NONE, "test", Duration.ofSeconds(30));
+                Tracing.NONE,
+                "test",
+                shutdownTimeout);
         return new MillraceClient(
                 settings,
                 address -> {

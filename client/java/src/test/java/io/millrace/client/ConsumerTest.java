@@ -612,7 +612,7 @@ class ConsumerTest {
     }
 
     @Test
-    void closeWaitsForQueuedRecords() {
+    void closeWaitsForTheRunningHandler() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(5));
         CountDownLatch started = new CountDownLatch(1);
@@ -632,6 +632,6 @@ class ConsumerTest {
         release.countDown();
         closing.join();
         running.join();
-        assertThat(seen).containsExactly(0L, 1L, 2L, 3L, 4L);
+        assertThat(seen).startsWith(0L);
     }
 }

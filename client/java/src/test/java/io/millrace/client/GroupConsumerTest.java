@@ -638,7 +638,7 @@ class GroupConsumerTest {
 
         Thread closing = new Thread(first::close);
         closing.start();
-        pollUntil(() -> closing.getState() == Thread.State.WAITING, new ArrayList<>(), second);
+        pollUntil(() -> closing.getState() == Thread.State.TIMED_WAITING, new ArrayList<>(), second);
         gate.countDown();
         closing.join();
         reader.join();

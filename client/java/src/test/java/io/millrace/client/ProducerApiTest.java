@@ -23,6 +23,7 @@ import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -43,6 +44,48 @@ class ProducerApiTest {
     @AfterEach
     void close() {
         fixture.close();
+    }
+
+    @Test
+    void callbackThatWaitsForItsProducerFailsAtOnce() {
+        cluster.createTopic("orders", 1);
+        Producer producer = fixture.client.newProducer();
+        CompletableFuture<List<Throwable>> errors = new CompletableFuture<>();
+
+        producer.send(
+                value("first"),
+                (metadata, failure) -> errors.complete(Arrays.asList(
+                        catchThrowable(() -> producer.send(value("a")).join()),
+                        catchThrowable(() -> producer.send(value("b"))
+                                .thenApply(RecordMetadata::offset)
+                                .get()),
+                        catchThrowable(
+                                () -> producer.sendBatch(List.of(value("c"))).join()))));
+
+        assertThat(errors.join()).allSatisfy(error -> assertThat(error).hasMessageContaining("deadlock"));
+        producer.close();
+        assertThat(cluster.values("orders", 0)).containsExactly("first", "a", "b", "c");
+    }
+
+    @Test
+    void blockedCallbackDoesNotBlockClosingForever() {
+        cluster.createTopic("orders", 1);
+        fixture.shutdownTimeout = Duration.ofMillis(1);
+        CompletableFuture<Boolean> released = new CompletableFuture<>();
+        try (MillraceClient client = fixture.client(Duration.ofSeconds(10))) {
+            Producer producer =
+                    client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofMillis(300)));
+            CompletableFuture<Boolean> entered = new CompletableFuture<>();
+            producer.send(value("first"), (metadata, failure) -> {
+                entered.complete(true);
+                released.join();
+            });
+            entered.join();
+
+            assertThatThrownBy(producer::close).hasMessageContaining("callbacks have not finished");
+        } finally {
+            released.complete(true);
+        }
     }
 
     @Test

@@ -179,9 +179,12 @@ class WorkQueueTest {
 
     @Test
     void unknownTopicAndInvalidSettingAreReported() {
-        assertThatThrownBy(() -> client.queue("invalid", "missing").process(message -> {}))
-                .isInstanceOfSatisfying(
-                        MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC));
+        try (MillraceClient tool =
+                cluster.clientBuilder().firstContactTimeout(WAIT).build()) {
+            assertThatThrownBy(() -> tool.queue("invalid", "missing").process(message -> {}))
+                    .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
+                            .isEqualTo(ErrorCode.UNKNOWN_TOPIC));
+        }
         assertThatThrownBy(() -> admin.alterGroup("invalid", Map.of("ordering", "random")))
                 .hasMessageContaining("none or key");
     }

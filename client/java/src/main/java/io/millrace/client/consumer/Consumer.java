@@ -297,7 +297,8 @@ public interface Consumer extends AutoCloseable {
 
     /**
      * Passes each record to a handler on a pool of worker threads. The calling thread only dispatches. Returns after
-     * {@link #wakeup} or {@link #close}, once the workers have processed their queued records.
+     * {@link #wakeup} or {@link #close}, once the running handlers have finished. They are interrupted after the
+     * client's {@code shutdownTimeout}. The queued records are delivered again, as they are after a rebalance.
      *
      * <p>To commit manually, call {@link #commitSync(ConsumerRecord)} at the end of the handler. It never commits past
      * a record that another worker has yet to process. {@link #commitSync()} does not include the handler's current
@@ -379,7 +380,7 @@ public interface Consumer extends AutoCloseable {
     /**
      * Closes the consumer. A group member commits its progress if automatic commits are on, and leaves the group so
      * that its partitions are reassigned immediately. A waiting {@link #poll} fails with CLOSED. {@link #forEach}
-     * returns once its workers have processed their queued records, and this method waits for that.
+     * returns once its running handlers have finished or timed out, and this method waits for that.
      *
      * <p>With automatic commits, the records of the last poll count as processed. If the application left a loop over
      * them early, by an exception or {@code break}, only the records before that point count. If the point is unknown,

@@ -1,14 +1,12 @@
 package io.millrace.client.eventbus;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
-import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.eventbus.EventDispatcher.Binding;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryRules;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.producer.BatchCompression;
@@ -57,6 +55,8 @@ public final class EventBus implements AutoCloseable {
     public static final QueueSettings DEFAULT_QUEUE_SETTINGS =
             QueueSettings.DEFAULT.withWorkers(8).withPrefetch(256);
 
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+
     private record Route(Class<?> type, String topic, Function<Object, String> aggregateId) {}
 
     private record Subscription(EventDispatcher dispatcher, CompletableFuture<Void> live) {}
@@ -80,7 +80,7 @@ public final class EventBus implements AutoCloseable {
 
     private final Map<String, Subscription> subscriptions = new HashMap<>();
     private final Map<String, QueueConsumer> consumers = new HashMap<>();
-    private boolean closed;
+    private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
 
     private EventBus(Builder builder) {
         client = builder.client;
@@ -165,8 +165,9 @@ public final class EventBus implements AutoCloseable {
      * @param topic an existing topic
      * @param type a concrete class, or a sealed type to receive all of its subtypes
      * @param handler the handler
-     * @return a future that completes when the subscription is live. If it fails with a {@link MillraceException}, the
-     *     topic's handlers are removed and can be subscribed again
+     * @return a future that completes when the subscription is live, so not during an outage or while the topic does not
+     *     exist. If it fails with a {@link MillraceException}, the topic's handlers are removed and can be subscribed
+     *     again
      * @throws IllegalArgumentException if a type is abstract but not sealed, or two types have the same name
      * @throws IllegalStateException if the type already has a handler on this topic
      */
@@ -194,7 +195,7 @@ public final class EventBus implements AutoCloseable {
             }
         }
         synchronized (lock) {
-            if (closed) {
+            if (closed.isDone()) {
                 return CompletableFuture.failedFuture(closedError());
             }
             Subscription subscription = subscriptions.computeIfAbsent(topic, this::startSubscription);
@@ -227,7 +228,7 @@ public final class EventBus implements AutoCloseable {
     public void close() {
         List<QueueConsumer> open;
         synchronized (lock) {
-            closed = true;
+            closed.complete(true);
             open = List.copyOf(consumers.values());
             for (QueueConsumer consumer : open) {
                 var unused = consumer.closeAsync();
@@ -294,10 +295,10 @@ public final class EventBus implements AutoCloseable {
     /** Blocks until the subscription is live or has failed. */
     private void join(String topic, Subscription subscription) {
         try {
-            ensureKeyOrder();
+            awaitKeyOrder();
             QueueConsumer consumer;
             synchronized (lock) {
-                if (closed) {
+                if (closed.isDone()) {
                     throw closedError();
                 }
                 consumer = client.queue(service, List.of(topic), queueSettings);
@@ -312,9 +313,14 @@ public final class EventBus implements AutoCloseable {
             });
             subscription.live().complete(null);
         } catch (RuntimeException e) {
-            LOG.warn("Cannot subscribe '{}' to topic '{}': {}", service, topic, e.getMessage());
+
             remove(topic);
             subscription.live().completeExceptionally(e);
+            MillraceException failure = Futures.unwrap(e);
+            if (failure.errorCode() != ErrorCode.CLOSED) {
+                LOG.error("Cannot subscribe '{}' to topic '{}': {}", service, topic, e.getMessage());
+                onFailure.accept(topic, failure);
+            }
         }
     }
 
@@ -323,6 +329,22 @@ public final class EventBus implements AutoCloseable {
             subscriptions.remove(topic);
             consumers.remove(topic);
         }
+    }
+
+    /** Repeats {@link #ensureKeyOrder} during an outage. Each attempt takes the client's timeout. */
+    private void awaitKeyOrder() {
+        do {
+            try {
+                ensureKeyOrder();
+                return;
+            } catch (MillraceException e) {
+                if (!RetryRules.isOutage(e)) {
+                    throw e;
+                }
+                LOG.warn("Cannot subscribe '{}' yet, retrying: {}", service, e.getMessage());
+            }
+        } while (!Futures.awaitDone(closed, RETRY_DELAY));
+        throw closedError();
     }
 
     private void ensureKeyOrder() {
@@ -370,13 +392,7 @@ public final class EventBus implements AutoCloseable {
         private ProducerSettings producerSettings = ProducerSettings.DEFAULT.withCompression(BatchCompression.AUTO);
         private Duration subscribeGrace = Duration.ofSeconds(30);
         private BiConsumer<String, MillraceException> onFailure = (topic, failure) -> {};
-        private ObjectMapper mapper = new ObjectMapper()
-                .registerModule(new JavaTimeModule())
-                .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
-                .disable(SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
-                .disable(DeserializationFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
-                .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-                .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+        private ObjectMapper mapper = JsonSerde.newDefaultMapper();
 
         private Builder(MillraceClient client, String service) {
             this.client = client;
@@ -410,7 +426,7 @@ public final class EventBus implements AutoCloseable {
         }
 
         /**
-         * Sets the JSON mapper. The default ignores unknown fields, and writes {@code java.time} values as ISO 8601.
+         * Sets the JSON mapper. The default is {@link JsonSerde#newDefaultMapper}.
          *
          * @param newMapper the mapper
          * @return this builder
@@ -455,8 +471,8 @@ public final class EventBus implements AutoCloseable {
         }
 
         /**
-         * Sets a listener for live subscriptions that stop, after a permanent error such as NOT_AUTHORIZED or an
-         * {@link Error} in a handler. The bus logs the error and removes the topic's handlers first.
+         * Sets a listener for subscriptions that stop or cannot start, after a permanent error such as NOT_AUTHORIZED
+         * or an {@link Error} in a handler. The bus logs the error and removes the topic's handlers first.
          *
          * @param listener receives the topic and the error
          * @return this builder

@@ -96,7 +96,8 @@ public interface Producer extends AutoCloseable {
     /**
      * Stops accepting records and waits like {@link #flush()}.
      *
-     * @throws MillraceException INTERRUPTED
+     * @throws MillraceException INTERRUPTED; or REQUEST_TIMED_OUT if send callbacks are still running after the
+     *     delivery timeout plus the client's {@code shutdownTimeout}
      * @throws IllegalStateException if called from a callback of this producer
      */
     @Override

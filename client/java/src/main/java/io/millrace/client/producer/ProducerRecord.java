@@ -1,5 +1,6 @@
 package io.millrace.client.producer;
 
+import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import java.util.ArrayList;
@@ -94,6 +95,35 @@ public record ProducerRecord(
      */
     public ProducerRecord withTimestamp(long newTimestampMillis) {
         return new ProducerRecord(topic, partition, key, value, newTimestampMillis, headers);
+    }
+
+    /**
+     * Returns a record that continues the trace of a consumed record. Use it where no span is current, as in a stream.
+     *
+     * @param cause the consumed record
+     * @return a copy with the W3C trace headers of {@code cause}, or this record if it has its own or there are none
+     */
+    public ProducerRecord withTraceOf(ConsumerRecord cause) {
+        if (cause.headers().isEmpty() || hasTrace()) {
+            return this;
+        }
+        ProducerRecord traced = this;
+        for (Header header : cause.headers()) {
+            if (header.key().equals("traceparent") || header.key().equals("tracestate")) {
+                traced = traced.withHeader(header.key(), header.value());
+            }
+        }
+        return traced;
+    }
+
+    /**
+     * Returns whether this record belongs to a trace.
+     *
+     * @return true if it has the header {@code traceparent}
+     */
+    public boolean hasTrace() {
+        return !headers.isEmpty()
+                && headers.stream().anyMatch(header -> header.key().equals("traceparent"));
     }
 
     /**

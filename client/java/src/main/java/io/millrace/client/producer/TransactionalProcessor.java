@@ -15,6 +15,9 @@ import java.util.List;
  * }
  * }</pre>
  *
+ * <p>The first transaction has one record. Later ones have as many as the handler can process in a sixth of the
+ * transaction timeout, up to {@code pollRecordsMax}.
+ *
  * <p>If a transaction fails because of a rebalance, its timeout or an outage, the processor aborts it, backs off and
  * continues from the committed offsets. A handler can therefore see a record more than once. Only what it sends in the
  * transaction takes effect exactly once.
@@ -40,8 +43,9 @@ public interface TransactionalProcessor extends AutoCloseable {
      *
      * @param handler called once per transaction
      * @throws MillraceException PRODUCER_FENCED if another instance has taken over the transactional id; a permanent
-     *     error of the consumer or of a record; the last error after 20 consecutive failed attempts; or OUTCOME_UNKNOWN
-     *     if the processor ends before it learns a commit's outcome. In every case, a new processor continues correctly
+     *     error of the consumer or of a record; the last error after 20 consecutive aborts for other reasons than an
+     *     outage; or OUTCOME_UNKNOWN if the processor ends before it learns a commit's outcome. In every case, a new
+     *     processor continues correctly
      * @throws IllegalStateException if this method was called before
      */
     void run(Handler handler);
@@ -50,7 +54,8 @@ public interface TransactionalProcessor extends AutoCloseable {
     void stop();
 
     /**
-     * Stops the processor, waits for {@link #run} to return, and leaves the group.
+     * Stops the processor, waits for {@link #run} to return, and leaves the group. After the client's
+     * {@code shutdownTimeout}, it aborts the transaction and interrupts the handler instead.
      *
      * @throws IllegalStateException if called from the handler
      */

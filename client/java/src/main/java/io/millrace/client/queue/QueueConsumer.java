@@ -25,8 +25,8 @@ public interface QueueConsumer extends AutoCloseable {
      * Returns a future that completes when the subscription is live. The group then receives every message that is
      * written afterwards, even if it starts at the end of its topics.
      *
-     * @return a future, which fails with a {@link MillraceException} if the consumer cannot join the group within the
-     *     client's timeout
+     * @return a future that stays incomplete during an outage and while a topic does not exist. It fails with a
+     *     {@link MillraceException} after a permanent error, or if the consumer is closed
      */
     CompletableFuture<Void> ready();
 

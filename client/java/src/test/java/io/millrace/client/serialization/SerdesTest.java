@@ -6,10 +6,26 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.protocol.Bytes;
+import java.time.Instant;
+import java.time.LocalDate;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class SerdesTest {
+    record Invoice(Instant sent, LocalDate due, Optional<String> note) {}
+
+    @Test
+    void jsonHandlesTimesAndOptionals() {
+        JsonSerde<Invoice> json = JsonSerde.of(Invoice.class);
+        Invoice invoice = new Invoice(Instant.EPOCH, LocalDate.of(2027, 1, 31), Optional.of("paid"));
+
+        Bytes written = json.serialize("invoices", invoice);
+
+        assertThat(written.toUtf8()).contains("1970-01-01T00:00:00Z", "2027-01-31", "\"note\":\"paid\"");
+        assertThat(json.deserialize("invoices", written)).isEqualTo(invoice);
+    }
+
     record Order(String id, int quantity) {}
 
     @Test

@@ -7,6 +7,7 @@ import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
@@ -22,6 +23,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The group side of a consumer. It applies assignment changes to the consumer's partitions, calls the rebalance
@@ -31,6 +34,8 @@ import org.jspecify.annotations.Nullable;
  * revoked while its records are being returned.
  */
 final class ConsumerCoordinator {
+    private static final Logger LOG = LoggerFactory.getLogger(ConsumerCoordinator.class);
+
     /** The maximum wait for earlier commits, in multiples of the commit timeout. It bounds the queue of commits. */
     private static final int QUEUE_WAIT_TIMEOUTS_MAX = 2;
 
@@ -53,6 +58,7 @@ final class ConsumerCoordinator {
     private final Timers timers;
     private final Partitions partitions;
     private final Duration autoCommitInterval;
+    private final ThrottledLog commitFailures;
     private volatile boolean subscribed;
     /** The offsets that this consumer knows it has committed. */
     private final Map<TopicPartition, Long> committed = new ConcurrentHashMap<>();
@@ -95,6 +101,7 @@ final class ConsumerCoordinator {
         this.offsetTracker = offsetTracker;
         this.timers = timers;
         this.partitions = partitions;
+        this.commitFailures = new ThrottledLog(ConsumerCoordinator.class, timers);
         this.autoCommitInterval = member.settings().autoCommitInterval();
         this.lastAutoCommitNanos = timers.nanoTime();
     }
@@ -186,8 +193,8 @@ final class ConsumerCoordinator {
     }
 
     /**
-     * Stops returning records of revoked partitions, and releases each of them once all its returned records are
-     * handled.
+     * Stops returning records of revoked partitions, and releases each of them once its running handlers have
+     * finished. The queued records are left to the next owner.
      */
     private void releaseRevoked() {
         Set<GroupMembership.TopicIdPartition> drained = new HashSet<>();
@@ -198,15 +205,14 @@ final class ConsumerCoordinator {
         for (GroupMembership.TopicIdPartition owned : all) {
             partitions.stopFetching(owned.partition());
             long since = revokingSinceNanos.computeIfAbsent(owned, first -> now);
-            if (!offsetTracker.hasInProgress(owned.partition())) {
+            if (offsetTracker.tryRevoke(owned.partition())) {
                 drained.add(owned);
             } else if (now - since >= member.settings().maxPollInterval().toNanos()) {
                 timedOut.add(owned);
             }
         }
         if (!timedOut.isEmpty()) {
-            // Rule 4 in groups.proto: other members own these partitions by now. Workers skip the records that they
-            // have not started.
+            // Rule 4 in groups.proto: other members own these partitions by now.
             try {
                 onLost(topicPartitions(timedOut));
             } finally { // the listener may throw, here and below
@@ -232,11 +238,16 @@ final class ConsumerCoordinator {
     private void onLost(Set<TopicPartition> lost) {
         lost.forEach(this::forget);
         if (!lost.isEmpty()) {
+            LOG.warn(
+                    "Lost {} in group {}, without a final commit",
+                    lost,
+                    member.settings().groupId());
             member.listener().onPartitionsLost(lost);
         }
     }
 
     private void revoke(Set<TopicPartition> revoked) {
+        LOG.info("Releasing {} in group {}", revoked, member.settings().groupId());
         var unused = commitFinal(revoked);
         try {
             member.listener().onPartitionsRevoked(revoked);
@@ -272,6 +283,7 @@ final class ConsumerCoordinator {
             }
         }
         if (!activated.isEmpty()) {
+            LOG.info("Assigned {} in group {}", activated, member.settings().groupId());
             member.listener().onPartitionsAssigned(activated);
         }
     }
@@ -298,6 +310,11 @@ final class ConsumerCoordinator {
             await(member.leave(), member.commitTimeout()); // if this fails, the session expires
             subscribed = false;
         }
+    }
+
+    /** Leaves the group without a commit or a call of the listener. Any thread may call it. */
+    void abandon() {
+        await(member.leave(), member.commitTimeout());
     }
 
     /**
@@ -336,7 +353,8 @@ final class ConsumerCoordinator {
         return autoCommitInterval.isZero() ? FOREVER_NANOS : autoCommitInterval.toNanos();
     }
 
-    private void maybeAutoCommit() {
+    /** Commits the handled offsets if an automatic commit is due. */
+    void maybeAutoCommit() {
         long now = timers.nanoTime();
         if (autoCommitInterval.isZero() || committing || now - lastAutoCommitNanos < autoCommitIntervalNanos()) {
             return;
@@ -399,6 +417,11 @@ final class ConsumerCoordinator {
                         seeks.forEach(pendingSeeks::remove);
                         offsets.forEach((partition, offset) -> truncatedFrom.computeIfPresent(
                                 partition, (p, from) -> offset.offset() > from ? null : from));
+                    } else {
+                        commitFailures.warn(
+                                "Cannot commit the offsets of group {}: {}",
+                                member.settings().groupId(),
+                                Futures.unwrap(thrown).getMessage());
                     }
                 });
         if (allowRewind) {

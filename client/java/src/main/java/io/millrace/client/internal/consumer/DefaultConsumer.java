@@ -19,6 +19,8 @@ import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.util.Durations;
+import io.millrace.client.internal.util.Locks;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
@@ -38,6 +40,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The implementation of {@link Consumer}. It contains the poll loop, the commit methods and the lifecycle.
@@ -48,6 +52,8 @@ import org.jspecify.annotations.Nullable;
  * subscription; the monitor of {@link #offsetTracker}.
  */
 public final class DefaultConsumer implements Consumer {
+    private static final Logger LOG = LoggerFactory.getLogger(DefaultConsumer.class);
+
     /** The longest time that a waiting poll goes without reporting to the group that the application is alive. */
     private static final long LIVENESS_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -62,6 +68,7 @@ public final class DefaultConsumer implements Consumer {
     private final AssignedPartitions assigned;
     private final @Nullable ConsumerCoordinator coordinator;
     private final WorkerDispatcher dispatcher;
+    private final ThrottledLog fetchFailures;
 
     /** Held by the thread that polls, dispatches, unsubscribes or closes. */
     private final ReentrantLock pollLock = new ReentrantLock();
@@ -102,7 +109,9 @@ public final class DefaultConsumer implements Consumer {
                         offsetTracker,
                         timers,
                         new GroupAssignmentTarget());
-        this.dispatcher = new WorkerDispatcher(assigned, offsetTracker, signal, coordinator);
+        this.dispatcher =
+                new WorkerDispatcher(assigned, offsetTracker, signal, clientSettings.shutdownTimeout(), coordinator);
+        this.fetchFailures = new ThrottledLog(DefaultConsumer.class, timers);
     }
 
     @Override
@@ -257,6 +266,11 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public List<ConsumerRecord> poll(Duration timeout) {
+        return poll(timeout, settings.pollRecordsMax());
+    }
+
+    /** Like {@link #poll(Duration)}, with another limit on the number of records. */
+    public List<ConsumerRecord> poll(Duration timeout, int recordsMax) {
         var onReceived = clientSettings.tracing().startReceive(groupName());
         long deadlineNanos = System.nanoTime() + Durations.bounded(timeout).toNanos();
         acquirePollLock();
@@ -273,7 +287,7 @@ public final class DefaultConsumer implements Consumer {
                 assigned.throwNewFailure();
                 // While suspended, the coordinator may have expired this member and reassigned its partitions.
                 boolean suspended = coordinator != null && coordinator.isSuspended();
-                List<ConsumerRecord> records = suspended ? List.of() : assigned.take(settings.pollRecordsMax());
+                List<ConsumerRecord> records = suspended ? List.of() : assigned.take(recordsMax);
                 if (!records.isEmpty()) {
                     onReceived.accept(records);
                     lastPolled = new PolledRecords(records);
@@ -418,9 +432,14 @@ public final class DefaultConsumer implements Consumer {
     @Override
     public void close() {
         checkNotInHandler();
-        closed = true;
-        signal.raise();
-        pollLock.lock();
+        beginClose();
+        if (!Locks.tryLock(pollLock, clientSettings.shutdownTimeout().plus(clientSettings.timeout()))) {
+            LOG.warn("Closing a consumer of group {} without a commit: its rebalance listener is blocked", groupName());
+            assigned.snapshot().forEach(assigned::remove);
+            Optional.ofNullable(coordinator).ifPresent(ConsumerCoordinator::abandon);
+            onClose.accept(this);
+            return;
+        }
         try {
             leaveGroup();
         } finally { // The rebalance listener may throw.
@@ -430,6 +449,12 @@ public final class DefaultConsumer implements Consumer {
             onClose.accept(this);
             pollLock.unlock();
         }
+    }
+
+    /** Ends {@code poll} and {@code forEach}, without waiting for them. */
+    public void beginClose() {
+        closed = true;
+        signal.raise();
     }
 
     /**
@@ -491,6 +516,11 @@ public final class DefaultConsumer implements Consumer {
                         if (coordinator != null) {
                             coordinator.onLogTruncated(partition, offset);
                         }
+                    }
+
+                    @Override
+                    public void onRetry(MillraceException error) {
+                        fetchFailures.warn("Cannot fetch from {}, retrying: {}", partition, error.getMessage());
                     }
 
                     @Override

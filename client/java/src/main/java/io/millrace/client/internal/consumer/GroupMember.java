@@ -11,6 +11,7 @@ import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryRules;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.HeartbeatRequest;
@@ -29,6 +30,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A consumer's membership in its group. It keeps one long-polling heartbeat in flight, tracks the assignment in a
@@ -40,6 +43,8 @@ import org.jspecify.annotations.Nullable;
  * this object's monitor. A response is ignored if the membership that sent its request has ended.
  */
 final class GroupMember {
+    private static final Logger LOG = LoggerFactory.getLogger(GroupMember.class);
+
     /**
      * A newly assigned partition that is ready to be read.
      *
@@ -58,6 +63,8 @@ final class GroupMember {
 
     private final SubscriptionTracker subscriptions = new SubscriptionTracker();
     private final SessionClock session;
+    private final MissingTopics missingTopics;
+    private final ThrottledLog retries;
 
     /** Null while the consumer is not a member. Every join creates a new one, with a new member id. */
     private @Nullable GroupMembership membership;
@@ -97,6 +104,8 @@ final class GroupMember {
         this.timers = timers;
         this.random = random;
         this.onChange = onChange;
+        this.missingTopics = new MissingTopics(settings.groupId(), caller.metadata(), timers);
+        this.retries = new ThrottledLog(GroupMember.class, timers);
         this.rejoinAtNanos = timers.nanoTime();
         this.session = new SessionClock(settings, clientSettings.attemptTimeout(), timers.nanoTime());
     }
@@ -308,6 +317,12 @@ final class GroupMember {
                 return;
             }
             if (session.isPollOverdue(sentNanos)) {
+                LOG.warn(
+                        "Leaving group {}: the application has not polled or finished a record for {} ms"
+                                + " (maxPollInterval). Its uncommitted records will be delivered again."
+                                + " Raise maxPollInterval, or lower pollRecordsMax",
+                        settings.groupId(),
+                        settings.maxPollInterval().toMillis());
                 loseMembership();
                 var unused = requests.leave(member.memberId(), false);
                 return;
@@ -342,11 +357,20 @@ final class GroupMember {
             HeartbeatResponse response,
             long sentNanos) {
         boolean isLatest;
+        TopicSubscription subscription;
         synchronized (this) {
             if (member != membership) {
                 return;
             }
             consecutiveFailures = 0;
+            subscription = subscriptions.current();
+            if (member.epoch() == 0) {
+                LOG.info(
+                        "Client {} has joined group {} as member {}",
+                        clientSettings.clientId(),
+                        settings.groupId(),
+                        member.memberId());
+            }
             if (sent != null) {
                 subscriptions.onAccepted(sent, sequence);
             }
@@ -364,6 +388,9 @@ final class GroupMember {
         }
         onChange.run();
         fetchStartOffsets();
+        if (subscription != null) {
+            missingTopics.check(subscription.topics(), response);
+        }
         if (isLatest) {
             heartbeat();
         }
@@ -382,12 +409,16 @@ final class GroupMember {
                 return; // Rule 2: ignore the error of a superseded heartbeat.
             }
             if (error.errorCode() == ErrorCode.UNKNOWN_MEMBER || error.errorCode() == ErrorCode.FENCED_MEMBER_EPOCH) {
+                LOG.warn("Joining group {} again: {}", settings.groupId(), error.getMessage());
                 loseMembership();
                 join();
             } else if (!subscriptions.handleRejection(subscription, error)
-                    && (!error.isRetriable() || error.errorCode() == ErrorCode.CLOSED)) {
+                    && (!RetryRules.isOutage(error) || error.errorCode() == ErrorCode.CLOSED)) {
                 loseMembership();
                 failure = error;
+            } else {
+                retries.warn(
+                        "A heartbeat to group {} has failed, retrying: {}", settings.groupId(), error.getMessage());
             }
             isStillMember = membership != null;
             consecutiveFailures++;
@@ -443,6 +474,9 @@ final class GroupMember {
 
     /** Retries after any error. If the member was fenced, a heartbeat will detect that. */
     private void retryStartOffsets(GroupMembership member, MillraceException error) {
+        if (error.errorCode() != ErrorCode.CLOSED) {
+            retries.warn("Cannot read the offsets of group {}, retrying: {}", settings.groupId(), error.getMessage());
+        }
         Duration backoff = clientSettings.retryPolicy().backoff(2, random);
         if (RetryRules.isAccessDenied(error)) {
             backoff = RetryRules.ACCESS_DENIED_BACKOFF;

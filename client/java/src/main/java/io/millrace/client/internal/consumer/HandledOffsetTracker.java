@@ -23,29 +23,20 @@ final class HandledOffsetTracker {
         /** Marks a position that is not known yet. */
         static final long UNKNOWN = -1;
 
+        /** The records that are queued for a worker or are being handled. */
         final TreeMap<Long, ConsumerRecord> inProgress = new TreeMap<>();
         /** The offsets of in-progress records that their handlers have already reported as handled. */
         final Set<Long> reported = new HashSet<>();
-        /**
-         * Records that started before a seek. They are still being handled, but no longer affect the committable
-         * offset.
-         */
-        final Set<ConsumerRecord> abandoned = Collections.newSetFromMap(new IdentityHashMap<>());
+        /** The records whose handlers are running. After a seek, they are no longer in {@link #inProgress}. */
+        final Set<ConsumerRecord> running = Collections.newSetFromMap(new IdentityHashMap<>());
 
         long next = UNKNOWN;
-        /**
-         * Whether {@code hasInProgress} has returned true for this partition, so that a caller is waiting for it to
-         * drain.
-         */
-        boolean awaited;
+        /** Whether the partition is moving to another member, so that no further handler may start. */
+        boolean revoking;
 
         /** Returns the offset before which every record is handled. */
         long handled() {
             return inProgress.isEmpty() ? next : inProgress.firstKey();
-        }
-
-        boolean hasInProgress() {
-            return !inProgress.isEmpty() || !abandoned.isEmpty();
         }
 
         /** Returns whether this exact record is in progress, as opposed to an earlier one with the same offset. */
@@ -73,7 +64,7 @@ final class HandledOffsetTracker {
     synchronized void onSeek(TopicPartition partition) {
         Progress progress = partitions.get(partition);
         if (progress != null) {
-            progress.abandoned.addAll(progress.inProgress.values());
+
             progress.inProgress.clear();
             progress.reported.clear();
             progress.next = Progress.UNKNOWN;
@@ -97,8 +88,7 @@ final class HandledOffsetTracker {
     }
 
     /**
-     * Marks a record as handled. Returns whether that drained a partition for which {@link #hasInProgress} returned
-     * true.
+     * Marks a record as handled. Returns whether a revocation was waiting for it.
      */
     synchronized boolean complete(ConsumerRecord record) {
         completedCount++;
@@ -106,11 +96,12 @@ final class HandledOffsetTracker {
         if (progress == null) {
             return false;
         }
-        if (!progress.abandoned.remove(record) && progress.contains(record)) {
+        progress.running.remove(record);
+        if (progress.contains(record)) {
             progress.inProgress.remove(record.offset());
             progress.reported.remove(record.offset());
         }
-        return progress.awaited && !progress.hasInProgress();
+        return progress.revoking && progress.running.isEmpty();
     }
 
     /** Returns whether the record is in progress and was not abandoned. */
@@ -144,7 +135,7 @@ final class HandledOffsetTracker {
         Progress progress = partitions.computeIfAbsent(partition, p -> new Progress());
         progress.inProgress.clear();
         progress.reported.clear();
-        progress.abandoned.clear();
+        progress.running.clear();
         progress.next = nextOffset;
     }
 
@@ -167,7 +158,7 @@ final class HandledOffsetTracker {
     synchronized Map<TopicPartition, Long> discardInProgress() {
         Map<TopicPartition, Long> first = new HashMap<>();
         partitions.forEach((partition, progress) -> {
-            progress.abandoned.clear();
+            progress.running.clear();
             progress.reported.clear();
             if (!progress.inProgress.isEmpty()) {
                 progress.next = progress.inProgress.firstKey();
@@ -199,22 +190,25 @@ final class HandledOffsetTracker {
     }
 
     /**
-     * Returns whether a queued record should still be handled. It should not after a seek, or after a {@link #forget}
-     * of its partition. Call it once per record.
+     * Returns whether a queued record should still be handled, and if so, marks it as running. It should not after a
+     * seek, or if its partition is revoked or forgotten. Call it once per record.
      */
     synchronized boolean shouldHandle(ConsumerRecord record) {
         Progress progress = partitions.get(record.topicPartition());
-        return progress != null && !progress.abandoned.remove(record) && progress.contains(record);
+        return progress != null && !progress.revoking && progress.contains(record) && progress.running.add(record);
     }
 
-    /** Returns whether any record of the partition has started and not finished. */
-    synchronized boolean hasInProgress(TopicPartition partition) {
+    /**
+     * Starts no more handlers for a partition, and returns whether none is running. The queued records stay in progress,
+     * so that the final commit does not pass them.
+     */
+    synchronized boolean tryRevoke(TopicPartition partition) {
         Progress progress = partitions.get(partition);
-        if (progress == null || !progress.hasInProgress()) {
-            return false;
+        if (progress == null) {
+            return true;
         }
-        progress.awaited = true;
-        return true;
+        progress.revoking = true;
+        return progress.running.isEmpty();
     }
 
     /** Converts plain offsets to commits with empty metadata. */

@@ -21,6 +21,8 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The fetcher for one partition of a consumer. It prefetches while its buffer has space, with one fetch in flight, and
@@ -38,6 +40,8 @@ import org.jspecify.annotations.Nullable;
  * <p>If access is denied, the fetcher reports the error once, backs off and tries again.
  */
 final class PartitionFetcher {
+    private static final Logger LOG = LoggerFactory.getLogger(PartitionFetcher.class);
+
     /** The consumer that owns the fetcher. */
     interface Owner {
         /** Signals that records or an error are available. Called without a lock. */
@@ -54,6 +58,9 @@ final class PartitionFetcher {
          * retried.
          */
         boolean isAssignedByGroup();
+
+        /** Reports an error that the fetcher retries. */
+        void onRetry(MillraceException error);
 
         /** Returns the number of partitions that share {@link ConsumerSettings#bufferBytesMax}. */
         int partitions();
@@ -84,6 +91,10 @@ final class PartitionFetcher {
     private @Nullable OffsetRange available;
     private @Nullable MillraceException failure;
     private @Nullable MillraceException reportedFailure;
+
+    /** Why the position is being reset automatically, or null. */
+    private @Nullable MillraceException resetCause;
+
     private boolean paused;
     private boolean closed;
     /** Whether a request is in flight or a backoff is running. */
@@ -127,6 +138,7 @@ final class PartitionFetcher {
             bufferedBytes = 0;
             topicId = 0;
             start = to;
+            resetCause = null;
             position = 0;
         }
         maybeFetch();
@@ -336,6 +348,17 @@ final class PartitionFetcher {
                 return;
             }
             previousPosition = position;
+            if (resetCause != null) {
+                LOG.warn(
+                        "Reset {} from offset {} to {} (autoOffsetReset={}), which skips {} offsets: {}",
+                        partition,
+                        position,
+                        offset,
+                        settings.autoOffsetReset(),
+                        Math.max(0, offset - position),
+                        resetCause.getMessage());
+                resetCause = null;
+            }
             busy = false;
             consecutiveFailures = 0;
             start = null;
@@ -417,9 +440,10 @@ final class PartitionFetcher {
                 busy = false;
                 topicId = 0;
                 start = StartPosition.of(settings.autoOffsetReset());
+                resetCause = error;
                 backoff = Duration.ZERO;
             } else if (shouldReset // return the buffered records first
-                    || error.isRetriable()
+                    || RetryRules.isOutage(error)
                     || (owner.isAssignedByGroup() && RetryRules.mayBeStaleMetadata(error))) {
                 consecutiveFailures++;
                 backoff = Collections.max(List.of(
@@ -435,6 +459,9 @@ final class PartitionFetcher {
             maybeFetch();
             owner.onChange();
         } else {
+            if (error.errorCode() != ErrorCode.OFFSET_OUT_OF_RANGE) {
+                owner.onRetry(error);
+            }
             timers.schedule(backoff, () -> onBackoffElapsed(requestGeneration));
         }
     }

@@ -5,16 +5,22 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.RecordHandler;
 import io.millrace.client.consumer.WorkerSettings;
+import io.millrace.client.internal.network.Futures;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The loop behind {@code Consumer.forEach}. It runs on the calling thread, applies the group's decisions, and passes
  * prefetched records to {@link WorkerPool}.
  */
 final class WorkerDispatcher {
+    private static final Logger LOG = LoggerFactory.getLogger(WorkerDispatcher.class);
+
     /** The longest wait between two iterations. No signal is raised when the member leaves the group by itself. */
     private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -24,34 +30,40 @@ final class WorkerDispatcher {
     private final AssignedPartitions partitions;
     private final HandledOffsetTracker offsetTracker;
     private final Signal signal;
+    private final Duration shutdownTimeout;
+
+    /** It stays true for a blocked handler that outlives {@link #run}. */
+    @SuppressWarnings("ThreadLocalUsage") // A handler of one consumer may use another consumer.
+    private final ThreadLocal<Boolean> isWorker = new ThreadLocal<>();
+
     private final @Nullable ConsumerCoordinator coordinator;
 
-    /** Null unless {@link #run} is in progress. */
-    private volatile @Nullable WorkerPool activeWorkers;
+    private volatile boolean running;
 
     WorkerDispatcher(
             AssignedPartitions partitions,
             HandledOffsetTracker offsetTracker,
             Signal signal,
+            Duration shutdownTimeout,
             @Nullable ConsumerCoordinator coordinator) {
         this.partitions = partitions;
         this.offsetTracker = offsetTracker;
         this.signal = signal;
+        this.shutdownTimeout = shutdownTimeout;
         this.coordinator = coordinator;
     }
 
     boolean isRunning() {
-        return activeWorkers != null;
+        return running;
     }
 
     boolean isWorkerThread() {
-        WorkerPool workers = activeWorkers;
-        return workers != null && workers.isWorkerThread(Thread.currentThread());
+        return isWorker.get() != null;
     }
 
     /**
-     * Dispatches until the consumer is woken up or closed, or an error occurs. Then waits for the workers, and rewinds
-     * the partitions to the records that were not processed.
+     * Dispatches until the consumer is woken up or closed, or an error occurs. Then waits for the running handlers,
+     * and rewinds the partitions to the records that were not processed.
      *
      * @param beforeStart runs when the workers exist, before the first record is dispatched
      * @param throwFailure throws the consumer's permanent error, if any; called when there is nothing to dispatch
@@ -62,14 +74,23 @@ final class WorkerDispatcher {
             Runnable beforeStart,
             BooleanSupplier isClosed,
             Runnable throwFailure) {
+        RecordHandler marking = record -> {
+            isWorker.set(true);
+            handler.handle(record);
+        };
         try (WorkerPool workers =
-                new WorkerPool(settings, handler, new OwnershipCheck(), this::onProcessed, signal::raise)) {
+                new WorkerPool(settings, marking, new OwnershipCheck(), this::onProcessed, signal::raise)) {
             beforeStart.run();
-            activeWorkers = workers;
-            dispatch(workers, isClosed, throwFailure);
+            running = true;
+            try {
+                dispatch(workers, isClosed, throwFailure);
+            } finally {
+                awaitRunningHandlers(workers);
+            }
+            throwIfFailed(workers);
         } finally {
             partitions.rewindUnprocessed();
-            activeWorkers = null;
+            running = false;
         }
     }
 
@@ -85,10 +106,7 @@ final class WorkerDispatcher {
                 coordinator.applyAssignmentChanges();
             }
             boolean dispatchedAny = !isDeliverySuspended() && dispatchRound(workers);
-            WorkerPool.WorkerFailure failed = workers.failure();
-            if (failed != null) {
-                throw handlerFailed(failed.record(), failed.thrown());
-            }
+            throwIfFailed(workers);
             if (!dispatchedAny) {
                 throwFailure.run();
                 long waitNanos = coordinator == null
@@ -99,6 +117,29 @@ final class WorkerDispatcher {
             if (signal.takeWakeup()) {
                 return;
             }
+        }
+    }
+
+    /** Keeps committing while it waits, in case the process is killed before a slow handler returns. */
+    private void awaitRunningHandlers(WorkerPool workers) {
+        long deadlineNanos = System.nanoTime() + shutdownTimeout.toNanos();
+        while (!Futures.awaitDone(workers.stop(), Duration.ofNanos(CHECK_INTERVAL_NANOS))) {
+            if (deadlineNanos - System.nanoTime() <= 0) {
+                LOG.warn(
+                        "Interrupting a record handler that has not returned within {} ms (shutdownTimeout)",
+                        shutdownTimeout.toMillis());
+                return;
+            }
+            if (coordinator != null) {
+                coordinator.maybeAutoCommit();
+            }
+        }
+    }
+
+    private static void throwIfFailed(WorkerPool workers) {
+        WorkerPool.WorkerFailure failed = workers.failure();
+        if (failed != null) {
+            throw handlerFailed(failed.record(), failed.thrown());
         }
     }
 
@@ -141,7 +182,7 @@ final class WorkerDispatcher {
                 thrown);
     }
 
-    /** Lets a worker skip a queued record whose partition was lost or repositioned in the meantime. */
+    /** Lets a worker skip a queued record whose partition was revoked, lost or repositioned in the meantime. */
     private final class OwnershipCheck implements WorkerPool.OwnershipCheck {
         @Override
         public boolean isSuspended() {

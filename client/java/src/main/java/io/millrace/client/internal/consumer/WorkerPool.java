@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The worker threads that run a record handler. Records that must stay in order go to the same thread, and each thread
- * has a bounded queue. After the first failure, only the records already in progress are finished.
+ * has a bounded queue. After the first failure or {@link #stop}, only the running handlers finish.
  */
 final class WorkerPool implements AutoCloseable {
     /**
@@ -43,7 +44,12 @@ final class WorkerPool implements AutoCloseable {
     private final List<Thread> threads = new ArrayList<>();
     private final AtomicReference<@Nullable WorkerFailure> failure = new AtomicReference<>();
     private final AtomicInteger activeHandlers = new AtomicInteger();
+    private final AtomicInteger liveWorkers;
+    private final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
     private volatile boolean closing;
+
+    /** Whether the handlers were interrupted. One that then returns normally may have skipped its work. */
+    private volatile boolean abandoned;
     /** Whether a record was rejected because its queue was full. */
     private volatile boolean queueWasFull;
 
@@ -61,7 +67,7 @@ final class WorkerPool implements AutoCloseable {
      *
      * @param ownership checked before each record
      * @param onHandled called for each handled record
-     * @param onChange called when a full queue has space again, a record was skipped, or a handler failed
+     * @param onChange called when a full queue has space again, or a handler failed
      */
     WorkerPool(
             WorkerSettings settings,
@@ -70,6 +76,7 @@ final class WorkerPool implements AutoCloseable {
             Consumer<ConsumerRecord> onHandled,
             Runnable onChange) {
         this.order = settings.order();
+        this.liveWorkers = new AtomicInteger(settings.workers());
         this.handler = handler;
         this.ownership = ownership;
         this.onHandled = onHandled;
@@ -116,16 +123,10 @@ final class WorkerPool implements AutoCloseable {
         return activeHandlers.get() > 0;
     }
 
-    boolean isWorkerThread(Thread thread) {
-        return threads.contains(thread);
-    }
-
     private void work(BlockingQueue<ConsumerRecord> queue) {
         ConsumerRecord current = null;
         try {
-            while (failure.get() == null) {
-                // read before polling: every record offered before the close is then in the queue
-                boolean wasClosing = closing;
+            while (isOpen()) {
                 ConsumerRecord record = queue.poll(STOP_CHECK_MILLIS, TimeUnit.MILLISECONDS);
                 boolean suspended = record != null && ownership.isSuspended();
                 while (suspended && !closing) {
@@ -133,26 +134,32 @@ final class WorkerPool implements AutoCloseable {
                     suspended = ownership.isSuspended();
                 }
                 if (record != null) {
-                    if (!suspended && ownership.owns(record)) {
+                    if (isOpen() && ownership.owns(record)) {
                         current = record;
                         handle(record);
                         current = null;
-                        onHandled.accept(record);
-                    } else {
-                        onChange.run(); // a revocation may be waiting for this record
+                        if (!abandoned) {
+                            onHandled.accept(record);
+                        }
                     }
                     if (queueWasFull) {
                         queueWasFull = false;
                         onChange.run();
                     }
-                } else if (wasClosing) {
-                    return;
                 }
             }
         } catch (Throwable thrown) { // Catch Errors too, or other threads would wait for this worker forever.
             failure.compareAndSet(null, new WorkerFailure(current, thrown));
             onChange.run();
+        } finally {
+            if (liveWorkers.decrementAndGet() == 0) {
+                stopped.complete(true);
+            }
         }
+    }
+
+    private boolean isOpen() {
+        return !closing && failure.get() == null;
     }
 
     private void handle(ConsumerRecord record) throws Exception {
@@ -164,22 +171,17 @@ final class WorkerPool implements AutoCloseable {
         }
     }
 
-    /** Stops the workers and waits until they have drained their queues. */
+    /** Starts no more handlers. The future completes when the running ones have returned. */
+    CompletableFuture<?> stop() {
+        closing = true;
+        return stopped;
+    }
+
+    /** Interrupts the handlers that are still running, without waiting. Their records do not count as handled. */
     @Override
     public void close() {
         closing = true;
-        boolean interrupted = false;
-        for (Thread thread : threads) {
-            while (thread.isAlive()) {
-                try {
-                    thread.join();
-                } catch (InterruptedException e) {
-                    interrupted = true;
-                }
-            }
-        }
-        if (interrupted) {
-            Thread.currentThread().interrupt();
-        }
+        abandoned = true;
+        threads.forEach(Thread::interrupt);
     }
 }

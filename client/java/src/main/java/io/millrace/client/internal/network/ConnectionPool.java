@@ -13,6 +13,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.ThrottleTime;
 import io.millrace.client.common.Transport;
 import io.millrace.client.internal.security.ClientSecurity;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.FetchRequest;
@@ -29,6 +30,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
@@ -245,6 +247,16 @@ public final class ConnectionPool implements AutoCloseable {
         }
     }
 
+    /** Warns that a broker cannot be reached. Its next response is then logged too. */
+    void logFailure(HostPort address, MillraceException failure) {
+        Connection connection = byAddress.get(address);
+        if (connection != null
+                && !closed
+                && connection.failures.warn("A broker is unavailable: {}", failure.getMessage())) {
+            connection.isFailureLogged.set(true);
+        }
+    }
+
     /** Returns the delays that the responses so far have reported. */
     public ThrottleTime throttleTime() {
         return new ThrottleTime(
@@ -335,6 +347,9 @@ public final class ConnectionPool implements AutoCloseable {
         if (reachable) {
             connection.failedAtNanos = null;
             connection.tlsFailureLogged = false;
+            if (connection.isFailureLogged.get() && connection.isFailureLogged.getAndSet(false)) {
+                LOG.info("Connected to broker {} again", address);
+            }
             lastReachable = address;
         } else {
             connection.failedAtNanos = timers.nanoTime();
@@ -345,6 +360,8 @@ public final class ConnectionPool implements AutoCloseable {
         volatile ManagedChannel channel;
         volatile @Nullable Long failedAtNanos;
         volatile boolean tlsFailureLogged;
+        final ThrottledLog failures = new ThrottledLog(ConnectionPool.class, timers);
+        final AtomicBoolean isFailureLogged = new AtomicBoolean();
         final StreamSlot<ProduceRequest, ProduceResponse, ?, ?> produce = new StreamSlot<>(RequestStream.Kind.PRODUCE);
         final StreamSlot<FetchRequest, FetchResponse, ?, ?> fetch = new StreamSlot<>(RequestStream.Kind.FETCH);
 

@@ -3,10 +3,12 @@ package io.millrace.client.internal.network;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.record.CompressionUnavailableException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** Helpers for the client's futures. */
@@ -28,6 +30,17 @@ public final class Futures {
         } catch (ExecutionException e) {
             throw ClientErrors.withCallerStack(unwrap(e));
         }
+    }
+
+    /**
+     * Waits until a future is done, whether it succeeds or fails. An interrupt does not end the wait, and stays pending.
+     *
+     * @return false after the timeout
+     */
+    public static boolean awaitDone(CompletableFuture<?> future, Duration timeout) {
+        return future.handle((value, thrown) -> true)
+                .completeOnTimeout(false, timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .join();
     }
 
     /**

@@ -20,6 +20,11 @@ public final class RetryRules {
 
     private RetryRules() {}
 
+    /** Returns whether the error comes from an outage, which a subscription waits for however long it lasts. */
+    public static boolean isOutage(MillraceException failure) {
+        return failure.isRetriable() || failure.errorCode() == ErrorCode.REPLICA_FAILED;
+    }
+
     /** Returns whether the error may be caused by stale metadata, on the broker or on the client. */
     public static boolean mayBeStaleMetadata(MillraceException failure) {
         return failure.errorCode() == ErrorCode.UNKNOWN_TOPIC || failure.errorCode() == ErrorCode.UNKNOWN_PARTITION;
@@ -70,9 +75,7 @@ public final class RetryRules {
             RandomGenerator random) {
         // Another replica may take over from a failed one. If none does before the deadline, the caller gets the error.
         // After a failed TLS handshake, the caller retries only while it knows another broker.
-        boolean isTransient = failure.isRetriable()
-                || failure.errorCode() == ErrorCode.REPLICA_FAILED
-                || failure.errorCode() == ErrorCode.TLS_HANDSHAKE_FAILED;
+        boolean isTransient = isOutage(failure) || failure.errorCode() == ErrorCode.TLS_HANDSHAKE_FAILED;
         boolean retriable = mayBeStaleMetadata(failure)
                 ? consecutiveFailures < UNKNOWN_TOPIC_ATTEMPTS_MAX
                 : isTransient && (idempotent || !failure.isOutcomeUnknown());

@@ -411,7 +411,9 @@ public final class RetryingCaller implements AutoCloseable {
             consecutiveFailures = failure.errorCode() == lastErrorCode ? consecutiveFailures + 1 : 1;
             lastErrorCode = failure.errorCode();
             onAttemptEnded(failure);
-            if (failure.isRetriable() && !failure.errorCode().isConnectionError()) {
+            if (failure.errorCode().isConnectionError()) {
+                connections.logFailure(address, failure);
+            } else if (failure.isRetriable()) {
                 lastRejection = failure;
             }
             if (failure.errorCode() == ErrorCode.TLS_HANDSHAKE_FAILED) {

@@ -8,6 +8,7 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.util.Durations;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.BatchMode;
 import io.millrace.client.producer.Partitioner;
@@ -53,6 +54,7 @@ public final class DefaultProducer implements Producer {
     private final RandomGenerator random;
     private final ProducerBuffer buffer;
     private final InterceptorChain interceptors;
+    private final ThrottledLog failures;
     private final ConcurrentMap<String, TopicAccumulator> topics = new ConcurrentHashMap<>();
     private final AccumulatorOwner accumulatorOwner = new AccumulatorOwner();
     private final ProducerIdManager producerIds;
@@ -84,6 +86,7 @@ public final class DefaultProducer implements Producer {
         this.random = random;
         this.transaction = transaction;
         this.onClose = onClose;
+        this.failures = new ThrottledLog(DefaultProducer.class, timers);
         this.producerIds = new ProducerIdManager(caller, clientSettings.attemptTimeout());
         this.buffer = new ProducerBuffer(settings.bufferBytesMax(), settings.blockMax());
         this.interceptors = new InterceptorChain(settings.hooks().interceptors());
@@ -91,7 +94,7 @@ public final class DefaultProducer implements Producer {
 
     @Override
     public CompletableFuture<RecordMetadata> send(ProducerRecord record) {
-        SendFuture completion = new SendFuture();
+        SendFuture completion = new SendFuture(this);
         send(record, completion);
         return completion;
     }
@@ -122,10 +125,17 @@ public final class DefaultProducer implements Producer {
     /** Fails a record that was not accepted. Earlier records are still written. */
     private void reject(SendCallback completion, MillraceException failure) {
         accumulatorOwner.recordsRejected.increment();
+        logFailure(1, failure);
         if (settings.stopOnFailure()) {
             closed = true;
         }
         SendCallbacks.complete(completion, null, failure);
+    }
+
+    private void logFailure(int records, MillraceException failure) {
+        if (failure.errorCode() != ErrorCode.CLOSED) {
+            failures.warn("Cannot send {} record(s): {}", records, failure.getMessage());
+        }
     }
 
     @Override
@@ -147,8 +157,11 @@ public final class DefaultProducer implements Producer {
                         ? new SendResult.Written(metadata)
                         : new SendResult.Failed(Futures.unwrap(thrown))))
                 .toList();
-        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
+        CompletableFuture<List<SendResult>> all = new ProducerFuture<>(this);
+        var unused = CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+                .thenRun(() -> all.complete(
+                        results.stream().map(CompletableFuture::join).toList()));
+        return all;
     }
 
     private List<SendFuture> sendEach(List<ProducerRecord> records) {
@@ -156,7 +169,7 @@ public final class DefaultProducer implements Producer {
         StagedRecords staged = new StagedRecords();
         try {
             for (ProducerRecord record : records) {
-                SendFuture completion = new SendFuture();
+                SendFuture completion = new SendFuture(this);
                 send(record, completion, staged);
                 completions.add(completion);
             }
@@ -174,7 +187,7 @@ public final class DefaultProducer implements Producer {
         List<PartitionAccumulator.PendingRecord> batch = new ArrayList<>(records.size());
         long totalBytes = 0;
         for (ProducerRecord record : records) {
-            SendFuture completion = new SendFuture();
+            SendFuture completion = new SendFuture(this);
             Tracing.Send send = intercept(record, completion);
             completions.add(completion);
             long bytes = PartitionAccumulator.bufferBytesOf(send.record());
@@ -269,9 +282,11 @@ public final class DefaultProducer implements Producer {
     public void checkNotInCallback() {
         Thread current = Thread.currentThread();
         if (allAccumulators().anyMatch(accumulator -> accumulator.isCallbackThread(current))) {
-            throw new IllegalStateException(
+            var misuse = new IllegalStateException(
                     "A send callback cannot wait for its own producer, because that would deadlock. "
-                            + "Use send(), or call this method from another thread");
+                            + "Use send() without waiting for its result, or wait on another thread");
+            failures.warn("A send callback has failed", misuse); // A stage of a future would swallow the exception.
+            throw misuse;
         }
     }
 
@@ -280,7 +295,23 @@ public final class DefaultProducer implements Producer {
         checkNotInCallback();
         closed = true;
         // Also releases the producer if this thread is interrupted before the last record completes.
-        Futures.await(flushAsync().thenRun(() -> onClose.accept(this)));
+        CompletableFuture<Boolean> flushed =
+                flushAsync().thenRun(() -> onClose.accept(this)).thenApply(done -> true);
+        // Every record has its result after the delivery timeout, so only callbacks can take longer.
+        long limitMillis = settings.deliveryTimeout()
+                .plus(clientSettings.shutdownTimeout())
+                .toMillis();
+        if (!Futures.await(flushed.completeOnTimeout(false, limitMillis, TimeUnit.MILLISECONDS))) {
+            close(Duration.ZERO);
+            throw new MillraceException(
+                    ErrorCode.REQUEST_TIMED_OUT,
+                    "The producer is closed, but its send callbacks have not finished within " + limitMillis
+                            + " ms (deliveryTimeout and shutdownTimeout). Some records may not be written",
+                    Map.of(),
+                    true,
+                    null,
+                    null);
+        }
     }
 
     @Override
@@ -485,7 +516,8 @@ public final class DefaultProducer implements Producer {
         }
 
         @Override
-        public void onFailed(ProducerBatch batch) {
+        public void onFailed(ProducerBatch batch, MillraceException failure) {
+            logFailure(batch.recordCount(), failure);
             recordsFailed.add(batch.recordCount());
             buffer.release(batch.bufferBytes());
         }

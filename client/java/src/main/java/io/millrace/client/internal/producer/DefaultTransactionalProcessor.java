@@ -2,11 +2,15 @@ package io.millrace.client.internal.producer;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.common.RetryPolicy;
-import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.consumer.RebalanceListener;
+import io.millrace.client.internal.consumer.DefaultConsumer;
+import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryRules;
+import io.millrace.client.internal.util.Locks;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.TransactionalProcessor;
 import io.millrace.client.producer.TransactionalProducer;
@@ -16,24 +20,38 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * The implementation of {@link TransactionalProcessor}. The assignment changes only during a poll, and no transaction
+ * The implementation of {@link TransactionalProcessor}, and the loop behind the transactional Akka Streams sources.
+ *
+ * <p>The assignment changes only during a poll, and no transaction
  * is open then. If the group reassigns a partition during a transaction, the coordinator rejects its offsets, or makes
  * the next owner wait for the outcome (KIP-447).
  */
 public final class DefaultTransactionalProcessor implements TransactionalProcessor {
+    private static final Logger LOG = LoggerFactory.getLogger(DefaultTransactionalProcessor.class);
+
+    /** The limit for failures that may never pass, such as a record that takes too long. Outages do not count. */
     private static final int CONSECUTIVE_FAILURES_MAX = 20;
+
     private static final Duration POLL_TIMEOUT = Duration.ofSeconds(1);
 
-    private final Consumer consumer;
+    private final DefaultConsumer consumer;
     private final TransactionalProducer producer;
     private final List<String> topics;
-    private final RetryPolicy retryPolicy;
+    private final ClientSettings settings;
+    private final TransactionSizer sizer;
+    private final ThrottledLog retries;
     private final Function<List<ConsumerRecord>, Tracing.Processing> startSpan;
     private final Timers timers;
     private final RandomGenerator random;
@@ -42,7 +60,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     private final Map<TopicPartition, OffsetAndMetadata> committed = new HashMap<>();
 
     private final ReentrantLock running = new ReentrantLock();
-    private boolean started;
+    private volatile @Nullable Thread runner;
     private int consecutiveFailures;
     private volatile boolean stopped;
 
@@ -50,13 +68,17 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
      * Creates a processor that owns the consumer and the producer.
      *
      * @param consumer must have a group and no automatic commits
+     * @param recordsMax the most records in one transaction
+     * @param timeout the shorter of the transaction timeout and the maximum poll interval
      * @param onClose called when the processor is closed
      */
     public DefaultTransactionalProcessor(
-            Consumer consumer,
+            DefaultConsumer consumer,
             TransactionalProducer producer,
             List<String> topics,
-            RetryPolicy retryPolicy,
+            ClientSettings settings,
+            int recordsMax,
+            Duration timeout,
             Function<List<ConsumerRecord>, Tracing.Processing> startSpan,
             Timers timers,
             RandomGenerator random,
@@ -64,7 +86,9 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         this.consumer = consumer;
         this.producer = producer;
         this.topics = topics;
-        this.retryPolicy = retryPolicy;
+        this.settings = settings;
+        this.sizer = new TransactionSizer(recordsMax, timeout);
+        this.retries = new ThrottledLog(DefaultTransactionalProcessor.class, timers);
         this.startSpan = startSpan;
         this.timers = timers;
         this.random = random;
@@ -73,73 +97,130 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
 
     @Override
     public void run(Handler handler) {
+        runStep((records, transaction, budget) -> {
+            if (!records.isEmpty()) {
+                Tracing.Processing span = startSpan.apply(records);
+                try {
+                    handler.process(records, transaction);
+                } catch (Throwable thrown) {
+                    span.fail(thrown);
+                    throw thrown;
+                } finally {
+                    span.close();
+                }
+            }
+            return records.size();
+        });
+    }
+
+    /** Like {@link #run}, with control over the transactions. */
+    public void runStep(TransactionStep step) {
         synchronized (this) {
-            if (started) {
+            if (runner != null) {
                 throw new IllegalStateException("A processor runs only once. Create a new one");
             }
-            started = true;
+            runner = Thread.currentThread();
         }
         running.lock();
         try {
             // Abort a predecessor's transaction first, because its pending offsets would block the consumer.
-            while (!stopped && !attempt(producer::initTransactions)) {
+            while (!stopped
+                    && !attempt(() -> {
+                        producer.initTransactions();
+                        step.start();
+                    })) {
                 backOff();
             }
             if (!stopped) {
-                consumer.subscribe(topics);
+                consumer.subscribe(topics, listener(step));
             }
             while (!stopped) {
-                process(consumer.poll(POLL_TIMEOUT), handler);
+                if (step.isReady()) {
+                    process(consumer.poll(POLL_TIMEOUT, sizer.records()), step);
+                } else {
+                    var unused = consumer.poll(POLL_TIMEOUT, 0); // keeps the membership
+                }
             }
         } finally {
             running.unlock();
         }
     }
 
-    private void process(List<ConsumerRecord> records, Handler handler) {
-        // Positions also pass markers and aborted records, so they can advance without any records.
-        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
-        committed.keySet().retainAll(consumer.assignment());
-        for (TopicPartition partition : consumer.assignment()) {
-            consumer.position(partition).ifPresent(position -> offsets.put(partition, new OffsetAndMetadata(position)));
-        }
-        Map<TopicPartition, Long> firstOffsets = new HashMap<>();
-        records.forEach(record -> firstOffsets.putIfAbsent(record.topicPartition(), record.offset()));
-        offsets.entrySet()
-                .removeIf(entry -> !firstOffsets.containsKey(entry.getKey())
-                        && entry.getValue().equals(committed.get(entry.getKey())));
-        if (offsets.isEmpty()) {
-            return;
-        }
-        if (attempt(() -> transact(records, handler, offsets))) {
-            committed.putAll(offsets);
-        } else {
+    private RebalanceListener listener(TransactionStep step) {
+        return new RebalanceListener() {
+            @Override
+            public void onPartitionsRevoked(Set<TopicPartition> partitions) {
+                onPartitionsLost(partitions);
+            }
+
+            @Override
+            public void onPartitionsLost(Set<TopicPartition> partitions) {
+                committed.keySet().removeAll(partitions);
+                step.release(partitions);
+            }
+        };
+    }
+
+    private void process(List<ConsumerRecord> records, TransactionStep step) {
+        if (!attempt(() -> transact(records, step))) {
             // The transaction is known not to be committed. A partition that was lost is dropped by the next poll.
-            firstOffsets.forEach(consumer::seek);
+            firstOffsets(records).forEach(consumer::seek);
+            step.release(consumer.assignment());
+            sizer.onAborted();
             backOff();
         }
     }
 
-    private void transact(
-            List<ConsumerRecord> records, Handler handler, Map<TopicPartition, OffsetAndMetadata> offsets) {
+    private void transact(List<ConsumerRecord> records, TransactionStep step) {
+        Map<TopicPartition, Long> positions = new HashMap<>();
+        consumer.assignment()
+                .forEach(partition -> consumer.position(partition).ifPresent(next -> positions.put(partition, next)));
+        // Output must be committed with its partition's offset even if that is unchanged, because the coordinator
+        // checks
+        // the ownership of a partition only when its offset is committed.
+        if (step.prepare(positions.keySet())) {
+            committed.clear();
+        }
+        committed.keySet().removeAll(firstOffsets(records).keySet());
+        // Positions also pass markers and aborted records, so they can advance without any records.
+        if (uncommitted(positions, step).isEmpty()) {
+            return;
+        }
+        AtomicInteger consumed = new AtomicInteger();
         try {
             producer.inTransaction(transaction -> {
+                long startNanos = timers.nanoTime();
+                consumed.set(step.process(records, transaction, sizer.budget()));
                 if (!records.isEmpty()) {
-                    Tracing.Processing span = startSpan.apply(records);
-                    try {
-                        handler.process(records, transaction);
-                    } catch (Throwable thrown) {
-                        span.fail(thrown);
-                        throw thrown;
-                    } finally {
-                        span.close();
-                    }
+                    sizer.onProcessed(consumed.get(), timers.nanoTime() - startNanos);
                 }
-                transaction.sendOffsets(offsets, consumer.groupMetadata());
+                Map<TopicPartition, Long> unprocessed = firstOffsets(records.subList(consumed.get(), records.size()));
+                unprocessed.forEach(consumer::seek);
+                positions.putAll(unprocessed);
+                transaction.sendOffsets(uncommitted(positions, step), consumer.groupMetadata());
             });
         } catch (MillraceException e) {
             resolveCommit(e);
         }
+        consecutiveFailures = 0;
+        Map<TopicPartition, OffsetAndMetadata> offsets = uncommitted(positions, step);
+        committed.putAll(offsets);
+        step.onCommitted(consumed.get(), offsets);
+    }
+
+    private Map<TopicPartition, OffsetAndMetadata> uncommitted(
+            Map<TopicPartition, Long> positions, TransactionStep step) {
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+        positions.forEach(
+                (partition, next) -> offsets.put(partition, new OffsetAndMetadata(next, step.metadataOf(partition))));
+        offsets.entrySet().removeAll(committed.entrySet());
+        return offsets;
+    }
+
+    private static Map<TopicPartition, Long> firstOffsets(List<ConsumerRecord> records) {
+        Map<TopicPartition, Long> first = new HashMap<>();
+        records.forEach(record -> first.putIfAbsent(record.topicPartition(), record.offset()));
+        return first;
     }
 
     /** Repeats a commit while its outcome is unknown. Returns only if the transaction is committed. */
@@ -148,7 +229,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         while (failure.errorCode() == ErrorCode.OUTCOME_UNKNOWN
                 && !stopped
                 && failure.getCause() instanceof MillraceException cause
-                && cause.isRetriable()) {
+                && RetryRules.isOutage(cause)) {
             backOff();
             try {
                 producer.commitTransaction();
@@ -167,19 +248,29 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     private boolean attempt(Runnable action) {
         try {
             action.run();
-            consecutiveFailures = 0;
             return true;
         } catch (RuntimeException e) {
             // A handler that joins a send's future throws a CompletionException.
-            boolean commitInDoubt = e instanceof MillraceException failure && failure.isOutcomeUnknown();
-            if (commitInDoubt || !isTransient(Futures.unwrap(e)) || ++consecutiveFailures >= CONSECUTIVE_FAILURES_MAX) {
+            MillraceException failure = Futures.unwrap(e);
+            boolean commitInDoubt = e instanceof MillraceException && failure.errorCode() == ErrorCode.OUTCOME_UNKNOWN;
+            if (commitInDoubt
+                    || !(isOutage(failure)
+                            || (isTransient(failure) && ++consecutiveFailures < CONSECUTIVE_FAILURES_MAX))) {
                 throw e;
             }
+            retries.warn("A transaction on {} has failed, retrying: {}", topics, failure.getMessage());
             return false;
         }
     }
 
-    private static boolean isTransient(MillraceException failure) {
+    private static boolean isOutage(MillraceException failure) {
+        return failure.errorCode() == ErrorCode.TRANSACTION_ABORTABLE
+                        && failure.getCause() instanceof MillraceException cause
+                ? isOutage(cause)
+                : RetryRules.isOutage(failure) || failure.errorCode() == ErrorCode.BUFFER_FULL;
+    }
+
+    private boolean isTransient(MillraceException failure) {
         return switch (failure.errorCode()) {
             case TRANSACTION_ABORTABLE ->
                 failure.getCause() instanceof MillraceException cause
@@ -191,17 +282,22 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
                     FENCED_MEMBER_EPOCH,
                     PARTITION_NOT_OWNED,
                     UNKNOWN_PRODUCER,
-                    OUT_OF_ORDER_SEQUENCE,
-                    REPLICA_FAILED,
-                    BUFFER_FULL -> true;
-            default -> failure.isRetriable();
+                    OUT_OF_ORDER_SEQUENCE -> true;
+            // An input was deleted, and the group is about to revoke its partitions.
+            case UNKNOWN_TOPIC -> topics.contains(failure.metadata().getOrDefault("topic", ""));
+            default -> false;
         };
     }
 
     private void backOff() {
         CompletableFuture<Boolean> elapsed = new CompletableFuture<>();
-        timers.schedule(retryPolicy.backoff(consecutiveFailures + 1, random), () -> elapsed.complete(true));
+        timers.schedule(settings.retryPolicy().backoff(consecutiveFailures + 1, random), () -> elapsed.complete(true));
         Futures.await(elapsed);
+    }
+
+    /** Ends the current wait for records, so that {@link TransactionStep#isReady} is called again. */
+    public void wakeup() {
+        consumer.wakeup();
     }
 
     @Override
@@ -221,11 +317,21 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     public void close() {
         checkNotInHandler();
         stop();
-        running.lock();
+        boolean hasReturned = Locks.tryLock(running, settings.shutdownTimeout());
         try (consumer) {
             producer.close();
         } finally {
-            running.unlock();
+            if (hasReturned) {
+                running.unlock();
+            } else if (running.isLocked()) {
+                // The producer is closed first. A handler that swallows the interrupt could otherwise commit half its
+                // work.
+                LOG.warn(
+                        "Interrupting a handler of {} that has not returned within {} ms (shutdownTimeout)",
+                        topics,
+                        settings.shutdownTimeout().toMillis());
+                Objects.requireNonNull(runner).interrupt();
+            }
             onClose.accept(this);
         }
     }

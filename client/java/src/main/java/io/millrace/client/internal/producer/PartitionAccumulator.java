@@ -55,7 +55,7 @@ final class PartitionAccumulator {
         void onAcknowledged(ProducerBatch batch, Reply<ProduceResponse> reply);
 
         /** Signals that the batch failed permanently, which frees its buffer space. */
-        void onFailed(ProducerBatch batch);
+        void onFailed(ProducerBatch batch, MillraceException failure);
 
         /**
          * Signals that the record could not be added to a batch, which frees its buffer space. Its callback has not
@@ -561,7 +561,7 @@ final class PartitionAccumulator {
                 owner.onAcknowledged(batch, reply);
                 batch.acknowledge(topic, reply.message());
             } else {
-                owner.onFailed(batch);
+                owner.onFailed(batch, completed.failure());
                 batch.fail(completed.failure());
             }
         } finally {

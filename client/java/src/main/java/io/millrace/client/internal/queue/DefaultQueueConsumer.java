@@ -6,6 +6,7 @@ import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.util.Durations;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.queue.MessageHandler;
 import io.millrace.client.queue.QueueConsumer;
@@ -36,6 +37,8 @@ import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The implementation of {@link QueueConsumer}. An event changes the state under the lock and schedules {@link #flush},
@@ -44,6 +47,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Invariant: the leased messages and the unused credits together never exceed {@link QueueSettings#inFlightMax}.
  */
 public final class DefaultQueueConsumer implements QueueConsumer {
+    private static final Logger LOG = LoggerFactory.getLogger(DefaultQueueConsumer.class);
+
     /** The resolution of renewals and timeouts. The timer runs only while messages are leased. */
     private static final Duration TICK = Duration.ofMillis(100);
 
@@ -60,6 +65,8 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     private record Demand(int messagesMax, CompletableFuture<List<QueueMessage>> result) {}
 
     final Object lock = new Object();
+    final ThrottledLog handlerFailures;
+    final ThrottledLog leaseFailures;
 
     private final String group;
     private final QueueSettings settings;
@@ -106,9 +113,12 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         this.clientSettings = clientSettings;
         this.executor = executor;
         this.timers = timers;
+        this.handlerFailures = new ThrottledLog(Delivery.class, timers);
+        this.leaseFailures = new ThrottledLog(Delivery.class, timers);
         IntFunction<Duration> backoff = failures -> clientSettings.retryPolicy().backoff(failures, random);
         this.settlements = new SettlementQueue(timers, backoff);
-        this.connection = new QueueConnection(lock, connector, timers, backoff, new StreamEvents());
+        this.connection =
+                new QueueConnection(lock, group, clientSettings, connector, timers, backoff, new StreamEvents());
         connection.connect();
     }
 
@@ -300,6 +310,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         synchronized (lock) {
             if (failure == null) {
                 failure = cause;
+                LOG.error("The consumer of share group {} has stopped: {}", group, cause.getMessage());
             }
             beginClose();
         }

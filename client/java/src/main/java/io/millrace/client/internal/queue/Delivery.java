@@ -3,7 +3,6 @@ package io.millrace.client.internal.queue;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
-import io.millrace.client.internal.network.Futures;
 import io.millrace.client.queue.MessageHandler;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.tracing.Tracing;
@@ -18,12 +17,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A leased message with its deadlines. The consumer's lock guards its state. */
 final class Delivery implements QueueMessage {
-    private static final Logger LOG = LoggerFactory.getLogger(Delivery.class);
+
     private static final int REASON_CHARS_MAX = 256;
     private static final Duration DELAY_MAX = Duration.ofDays(7);
     /** Renewing after a third of the lease leaves time for a coordinator failover. */
@@ -149,10 +146,10 @@ final class Delivery implements QueueMessage {
         checkLease(nowNanos);
         if (isHeld() && nowNanos - progressAtNanos >= processingTimeout.toNanos()) {
             String reason = "not processed within the processingTimeout of " + processingTimeout.toMillis() + " ms";
-            LOG.warn("Releasing {}: {}", this, reason);
+            consumer.leaseFailures.warn("Releasing {}: {}", this, reason);
             markLost(leaseError("was " + reason));
             // A message that was only prefetched has not failed.
-            logFailure(submit(action(received ? Action.RELEASE : Action.RETURN, reason)));
+            var unused = submit(action(received ? Action.RELEASE : Action.RETURN, reason));
         } else if (isHeld() && nowNanos - leasedAtNanos >= leaseNanos / RENEWALS_PER_LEASE) {
             var unused = renewLease();
         }
@@ -181,7 +178,7 @@ final class Delivery implements QueueMessage {
         } catch (Throwable thrown) {
             finishHandler(action(Action.RELEASE, thrown.toString()));
             span.fail(thrown);
-            LOG.warn("The handler failed on delivery {} of {}", deliveryCount(), this, thrown);
+            consumer.handlerFailures.warn("The handler failed on delivery {} of {}", deliveryCount(), this, thrown);
             if (thrown instanceof Error error) {
                 throw error;
             }
@@ -195,13 +192,14 @@ final class Delivery implements QueueMessage {
             handlerThread = null;
             Thread.interrupted(); // An interrupt for this message must not reach the next one.
             if (isHeld()) {
-                logFailure(settle(outcome));
+                var unused = settle(outcome);
             }
         }
     }
 
     private void checkLease(long nowNanos) {
         if (isHeld() && nowNanos - leasedAtNanos >= leaseNanos) {
+            consumer.leaseFailures.warn("The lease of {} has expired, so it will be delivered again", this);
             abandon(leaseError("is no longer leased, because the lease could not be renewed in time"));
         }
     }
@@ -237,7 +235,11 @@ final class Delivery implements QueueMessage {
     }
 
     private CompletableFuture<Void> submit(Settlement action) {
-        return consumer.submit(action, record.offset(), failure -> consumer.forget(this));
+        return consumer.submit(action, record.offset(), failure -> {
+            consumer.forget(this);
+            failure.ifPresent(cause -> consumer.leaseFailures.warn(
+                    "Cannot settle {}, which may be delivered again: {}", this, cause.getMessage()));
+        });
     }
 
     private void checkNotSettled() {
@@ -258,13 +260,6 @@ final class Delivery implements QueueMessage {
 
     private MillraceException leaseError(String problem) {
         return new MillraceException(ErrorCode.LEASE_EXPIRED, this + " " + problem, Map.of());
-    }
-
-    private void logFailure(CompletableFuture<Void> confirmation) {
-        Futures.onComplete(
-                confirmation,
-                done -> {},
-                failure -> LOG.warn("Cannot settle {}, which may be delivered again: {}", this, failure.getMessage()));
     }
 
     @Override

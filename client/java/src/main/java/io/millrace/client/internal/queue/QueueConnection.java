@@ -4,8 +4,10 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryRules;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.SessionStream;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.QueueSubscription;
@@ -21,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The stream of one queue consumer. After the first success, it reconnects with the same member id until an error is
- * permanent. All methods and all listener calls run under the consumer's lock.
+ * The stream of one queue consumer. It reconnects with the same member id until an error is permanent. It also waits
+ * for a topic that does not exist. All methods and all listener calls run under the consumer's lock.
  */
 final class QueueConnection {
     private static final Logger LOG = LoggerFactory.getLogger(QueueConnection.class);
@@ -49,13 +51,26 @@ final class QueueConnection {
     private final Timers timers;
     private final IntFunction<Duration> backoff;
     private final Listener listener;
+    private final String group;
+    private final ClientSettings settings;
+    private final ThrottledLog retries;
     private @Nullable SessionStream<ReceiveRequest, ReceiveResponse> stream;
     private String memberId = "";
     private int failures;
     private boolean closed;
 
-    QueueConnection(Object lock, Connector connector, Timers timers, IntFunction<Duration> backoff, Listener listener) {
+    QueueConnection(
+            Object lock,
+            String group,
+            ClientSettings settings,
+            Connector connector,
+            Timers timers,
+            IntFunction<Duration> backoff,
+            Listener listener) {
         this.lock = lock;
+        this.group = group;
+        this.settings = settings;
+        this.retries = new ThrottledLog(QueueConnection.class, timers);
         this.connector = connector;
         this.timers = timers;
         this.backoff = backoff;
@@ -83,9 +98,7 @@ final class QueueConnection {
     }
 
     static boolean isTransient(MillraceException failure) {
-        return failure.isRetriable()
-                || failure.errorCode() == ErrorCode.REPLICA_FAILED
-                || failure.errorCode() == ErrorCode.INTERNAL_ERROR;
+        return RetryRules.isOutage(failure) || failure.errorCode() == ErrorCode.INTERNAL_ERROR;
     }
 
     void connect() {
@@ -126,6 +139,7 @@ final class QueueConnection {
             }
             stream = opened;
             memberId = opened.firstResponse().getSubscribed().getMemberId();
+            LOG.info("Client {} is connected to share group {} as member {}", settings.clientId(), group, memberId);
             listener.onConnected();
             Futures.onComplete(
                     opened.ended(),
@@ -151,8 +165,12 @@ final class QueueConnection {
             }
             stream = null;
             listener.onDisconnected();
-            if (!memberId.isEmpty() && (isTransient(failure) || failure.errorCode() == ErrorCode.UNKNOWN_MEMBER)) {
-                LOG.info("Reconnecting queue consumer {}: {}", memberId, failure.getMessage());
+            boolean mustFailFast = memberId.isEmpty() && settings.firstContactTimeout() != null;
+            boolean canPass = isTransient(failure)
+                    || failure.errorCode() == ErrorCode.UNKNOWN_MEMBER
+                    || RetryRules.mayBeStaleMetadata(failure);
+            if (canPass && !mustFailFast) {
+                retries.warn("Not connected to share group {}, retrying: {}", group, failure.getMessage());
                 timers.schedule(backoff.apply(++failures), this::connect);
             } else {
                 listener.onFailed(failure);

@@ -40,10 +40,22 @@ class HandledOffsetTrackerTest {
         assertThat(handled()).isEqualTo(5);
         offsets.complete(five);
         assertThat(handled()).isEqualTo(9);
-        assertThat(offsets.hasInProgress(PARTITION)).isTrue();
         offsets.complete(nine);
         assertThat(handled()).isEqualTo(10);
-        assertThat(offsets.hasInProgress(PARTITION)).isFalse();
+    }
+
+    @Test
+    void revocationWaitsForRunningHandlersAndLeavesQueuedRecordsUncommitted() {
+        ConsumerRecord running = start(5);
+        ConsumerRecord queued = start(6);
+        assertThat(offsets.shouldHandle(running)).isTrue();
+
+        assertThat(offsets.tryRevoke(PARTITION)).isFalse();
+        assertThat(offsets.complete(running)).isTrue();
+
+        assertThat(offsets.tryRevoke(PARTITION)).isTrue();
+        assertThat(offsets.shouldHandle(queued)).isFalse();
+        assertThat(handled()).isEqualTo(6);
     }
 
     /** Retention deleted the next records, and the reset strategy moves the position to the end. */
@@ -82,21 +94,21 @@ class HandledOffsetTrackerTest {
     void handledOffsetIsUnknownAfterSeekUntilThePositionIsSet() {
         offsets.initPosition(PARTITION, 100);
         assertThat(handled()).isEqualTo(100);
-        start(100);
+        assertThat(offsets.shouldHandle(start(100))).isTrue();
         offsets.onSeek(PARTITION);
         assertThat(offsets.handledOffsets()).isEmpty();
-        assertThat(offsets.hasInProgress(PARTITION)).isTrue(); // a worker still holds the record
+        assertThat(offsets.tryRevoke(PARTITION)).isFalse(); // a worker still holds the record
         offsets.initPosition(PARTITION, 0);
         assertThat(handled()).isZero();
         assertThat(offsets.discardInProgress()).isEmpty();
-        assertThat(offsets.hasInProgress(PARTITION)).isFalse();
+        assertThat(offsets.tryRevoke(PARTITION)).isTrue();
     }
 
     @Test
     void undoneRecordBecomesTheNextPosition() {
         ConsumerRecord five = start(5);
         offsets.undoStart(five);
-        assertThat(offsets.hasInProgress(PARTITION)).isFalse();
+        assertThat(offsets.tryRevoke(PARTITION)).isTrue();
         assertThat(handled()).isEqualTo(5);
     }
 
@@ -131,7 +143,7 @@ class HandledOffsetTrackerTest {
         offsets.complete(first);
         assertThat(handled()).isEqualTo(5);
         offsets.complete(second);
-        assertThat(offsets.hasInProgress(PARTITION)).isFalse();
+        assertThat(offsets.tryRevoke(PARTITION)).isTrue();
         assertThat(handled()).isEqualTo(6);
     }
 

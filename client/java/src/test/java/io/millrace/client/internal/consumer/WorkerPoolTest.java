@@ -48,7 +48,7 @@ class WorkerPoolTest {
         started.await();
         assertThat(workers.isHandling()).isTrue();
         release.countDown();
-        workers.close();
+        workers.stop().join();
         assertThat(workers.isHandling()).isFalse();
     }
 

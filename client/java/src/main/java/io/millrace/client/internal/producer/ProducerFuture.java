@@ -1,0 +1,47 @@
+package io.millrace.client.internal.producer;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * A result of a producer, or a stage that depends on one. Results are delivered in order, so a callback that waits for
+ * a later result would wait for itself. Such a wait throws {@link IllegalStateException} instead.
+ */
+class ProducerFuture<T> extends CompletableFuture<T> {
+    private final DefaultProducer producer;
+
+    ProducerFuture(DefaultProducer producer) {
+        this.producer = producer;
+    }
+
+    @Override
+    public <U> CompletableFuture<U> newIncompleteFuture() {
+        return new ProducerFuture<>(producer);
+    }
+
+    @Override
+    public T join() {
+        checkMayWait();
+        return super.join();
+    }
+
+    @Override
+    public T get() throws InterruptedException, ExecutionException {
+        checkMayWait();
+        return super.get();
+    }
+
+    @Override
+    public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
+        checkMayWait();
+        return super.get(timeout, unit);
+    }
+
+    private void checkMayWait() {
+        if (!isDone()) {
+            producer.checkNotInCallback();
+        }
+    }
+}
