@@ -109,6 +109,7 @@ abstract class ConsumerWorker<T> extends SourceWorker<T> {
     private boolean drain() {
         output.endNow(null);
         owned.values().forEach(one -> one.handoff().endNow(null));
+        owned.values().forEach(one -> one.progress().draining = true);
         return owned.values().stream().allMatch(one -> one.progress().isDrained());
     }
 

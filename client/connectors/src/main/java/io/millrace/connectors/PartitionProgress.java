@@ -4,6 +4,8 @@ import akka.Done;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryRules;
 import io.millrace.protocol.TopicPartition;
 import java.util.HashMap;
 import java.util.List;
@@ -20,8 +22,11 @@ import java.util.stream.Stream;
  * record, or 0 before the first one. Thread-safe.
  */
 final class PartitionProgress {
-    private static final Set<ErrorCode> REASSIGNED =
-            Set.of(ErrorCode.PARTITION_NOT_OWNED, ErrorCode.UNKNOWN_MEMBER, ErrorCode.FENCED_MEMBER_EPOCH);
+    private static final Set<ErrorCode> REASSIGNED = Set.of(
+            ErrorCode.PARTITION_NOT_OWNED,
+            ErrorCode.UNKNOWN_MEMBER,
+            ErrorCode.FENCED_MEMBER_EPOCH,
+            ErrorCode.UNKNOWN_TOPIC);
 
     final LongAccumulator emitted = new LongAccumulator(Math::max, 0);
     final LongAccumulator processed = new LongAccumulator(Math::max, 0);
@@ -30,6 +35,9 @@ final class PartitionProgress {
     private final TopicPartition partition;
     private final boolean assignedByGroup;
     private volatile boolean revoked;
+
+    /** Whether the source has been stopped. Its commits then no longer wait for the end of an outage. */
+    volatile boolean draining;
 
     PartitionProgress(Consumer consumer, TopicPartition partition) {
         this.consumer = consumer;
@@ -70,6 +78,8 @@ final class PartitionProgress {
             // A consumer that never joined cannot lose a partition, so its commit would be rejected forever.
             if (failure == null || (REASSIGNED.contains(failure.errorCode()) && partitions.get(0).assignedByGroup)) {
                 result.complete(Done.done());
+            } else if (RetryRules.isOutage(failure) && !partitions.get(0).draining) {
+                Futures.onComplete(commit(partitions.stream()), result::complete, result::completeExceptionally);
             } else {
                 result.completeExceptionally(failure);
             }

@@ -9,10 +9,13 @@ import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.TypedRecord;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.RecordMetadata;
+import io.millrace.client.tracing.Tracing;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -38,13 +41,16 @@ public final class Producers {
         return Producers.<ProducerRecord>flow(client, settings, List::of).toMat(Sink.ignore(), Keep.right());
     }
 
-    /** Writes any number of records for each element. It keeps the order, so a {@link Committer} may follow. */
+    /**
+     * Writes any number of records for each element. It keeps the order, so a {@link Committer} may follow. If an element
+     * comes from one of the {@link Consumers}, its records continue its trace.
+     */
     public static <T> Flow<T, Result<T>, NotUsed> flow(
             MillraceClient client, ProducerSettings settings, Function<T, List<ProducerRecord>> toRecords) {
         return Flow.<T>create()
                 .<Producer, CompletionStage<Result<T>>>statefulMap(
                         () -> client.newProducer(settings),
-                        (producer, element) -> Pair.create(producer, send(producer, element, toRecords.apply(element))),
+                        (producer, element) -> Pair.create(producer, send(client, producer, element, toRecords)),
                         producer -> {
                             producer.close();
                             return Optional.empty();
@@ -55,9 +61,29 @@ public final class Producers {
                 .addAttributes(ActorAttributes.withSupervisionStrategy(Supervision.getStoppingDecider()));
     }
 
-    private static <T> CompletionStage<Result<T>> send(Producer producer, T element, List<ProducerRecord> records) {
-        List<CompletableFuture<RecordMetadata>> sent =
-                records.stream().map(producer::send).toList();
+    /** Returns the consumed record in an element that comes from one of our sources. */
+    private static Optional<ConsumerRecord> causeOf(Object element) {
+        if (element instanceof CommittableMessage<?, ?> message) {
+            return causeOf(message.record());
+        } else if (element instanceof LeasedMessage<?, ?> message) {
+            return causeOf(message.record());
+        } else if (element instanceof Result<?> result) {
+            return causeOf(result.passThrough());
+        }
+        return element instanceof TypedRecord<?, ?> record ? Optional.of(record.raw()) : Optional.empty();
+    }
+
+    private static <T> CompletionStage<Result<T>> send(
+            MillraceClient client, Producer producer, T element, Function<T, List<ProducerRecord>> toRecords) {
+        Optional<ConsumerRecord> cause = causeOf(element);
+        Tracing.Processing span =
+                cause.isPresent() ? client.tracing().startProcess("", List.of(cause.get()), 0) : () -> {};
+        List<CompletableFuture<RecordMetadata>> sent;
+        try (span) {
+            sent = toRecords.apply(element).stream()
+                    .map(record -> producer.send(cause.map(record::withTraceOf).orElse(record)))
+                    .toList();
+        }
         return CompletableFuture.allOf(sent.toArray(CompletableFuture<?>[]::new))
                 .thenApply(all -> new Result<>(
                         element, sent.stream().map(CompletableFuture::join).toList()));

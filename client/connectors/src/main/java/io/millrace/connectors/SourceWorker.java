@@ -9,9 +9,13 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The thread behind one run of a source, and its lifecycle. */
 abstract class SourceWorker<T> implements Control {
+    private static final Logger LOG = LoggerFactory.getLogger(SourceWorker.class);
+
     /** The longest wait before a worker checks its state again. */
     static final Duration TICK = Duration.ofMillis(200);
 
@@ -25,7 +29,7 @@ abstract class SourceWorker<T> implements Control {
     private volatile boolean stopped;
 
     static <T> Source<T, Control> source(Supplier<SourceWorker<T>> create) {
-        return Handoff.<T, SourceWorker<T>>source(create, worker -> worker.output, SourceWorker::start)
+        return Handoff.<T, SourceWorker<T>>source(create, worker -> worker.output, SourceWorker::startThread)
                 .mapMaterializedValue(worker -> worker);
     }
 
@@ -35,7 +39,7 @@ abstract class SourceWorker<T> implements Control {
     /** Called on the stream's thread for each element that enters the stream. */
     void onEmit(T element) {}
 
-    private void start() {
+    private void startThread() {
         Thread thread = new Thread(
                 () -> {
                     try {
@@ -44,7 +48,11 @@ abstract class SourceWorker<T> implements Control {
                     } catch (Throwable thrown) {
                         boolean isWrapper =
                                 thrown instanceof CompletionException || thrown instanceof ExecutionException;
-                        output.endNow(isWrapper && thrown.getCause() != null ? thrown.getCause() : thrown);
+                        Throwable cause = isWrapper && thrown.getCause() != null ? thrown.getCause() : thrown;
+                        if (!isStopping()) {
+                            LOG.error("A source has failed", cause);
+                        }
+                        output.endNow(cause);
                     } finally {
                         closed.complete(Done.done());
                     }

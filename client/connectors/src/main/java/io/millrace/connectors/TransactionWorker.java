@@ -2,40 +2,35 @@ package io.millrace.connectors;
 
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.SinkQueueWithCancel;
-import akka.stream.javadsl.Source;
-import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.OffsetAndMetadata;
-import io.millrace.client.consumer.RebalanceListener;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.producer.DefaultTransactionalProcessor;
+import io.millrace.client.internal.producer.TransactionStep;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
-/**
- * The loop of a {@link Transactional} source. The assignment changes only during a poll, when no transaction is open.
- * If the group reassigns a partition during a transaction, the coordinator rejects its offsets, or makes the next owner
- * wait for the outcome.
- */
-final class TransactionWorker extends SourceWorker<Transactional.Commit> {
+/** The thread of a {@link Transactional} source. It runs a flow in each transaction of the client's exactly-once loop. */
+final class TransactionWorker extends SourceWorker<Transactional.Commit> implements TransactionStep {
     private final Transactional transactional;
     private final SourceSettings<?, ?> input;
     private final List<String> topics;
     private final Supplier<Transactional.Processor> processors;
-    private final Map<TopicPartition, Long> committed = new HashMap<>();
+    private Transactional.@Nullable Processor processor;
+    private boolean hasPendingOutput;
 
     TransactionWorker(
             Transactional transactional,
@@ -49,110 +44,110 @@ final class TransactionWorker extends SourceWorker<Transactional.Commit> {
     }
 
     @Override
-    void run() throws Exception {
-        Transactional.Processor processor = processors.get();
-        // The producer closes first, which aborts an open transaction before the partitions are released.
-        try (Consumer consumer = input.newConsumer();
-                TransactionalProducer producer = input.client()
-                        .transactionalProducer(transactional.transactionalId(), transactional.settings())) {
-            wakeWith(consumer::wakeup);
-            producer.initTransactions();
-            consumer.subscribe(topics, listener(consumer, processor));
-            while (!isStopping()) {
-                if (output.hasDemand()) {
-                    consumer.resume(consumer.paused());
-                    transact(List.copyOf(consumer.poll(TICK)), consumer, producer, processor);
+    void run() {
+        try (var loop = (DefaultTransactionalProcessor) input.client()
+                .transactionalProcessor(
+                        transactional.transactionalId(), input.consumer(), topics, transactional.settings())) {
+            wakeWith(() -> {
+                if (isStopping()) {
+                    loop.stop();
                 } else {
-                    consumer.pause(consumer.assignment());
-                    var unused = consumer.poll(TICK); // returns nothing, but keeps the membership
+                    loop.wakeup();
+                }
+            });
+            wake(); // The source may have been stopped already.
+            loop.runStep(this);
+        }
+    }
+
+    @Override
+    public void start() {
+        processor = processors.get();
+    }
+
+    private Transactional.Processor processor() {
+        return Objects.requireNonNull(processor);
+    }
+
+    @Override
+    public boolean isReady() {
+        return output.hasDemand();
+    }
+
+    @Override
+    public boolean prepare(Set<TopicPartition> assigned) {
+        hasPendingOutput = processor().prepare(assigned, this::isCancelled);
+        return hasPendingOutput;
+    }
+
+    @Override
+    public int process(List<ConsumerRecord> records, Producer transaction, Duration budget) {
+        if (records.isEmpty() && !hasPendingOutput) {
+            return 0;
+        }
+        var batch = new TransactionInput(records, budget, this::isCancelled);
+        SinkQueueWithCancel<List<ProducerRecord>> queue = processor()
+                .process(batch)
+                .groupedWithin(100, Duration.ofMillis(20))
+                .completionTimeout(transactional.settings().timeout())
+                .runWith(Sink.queue(), transactional.system());
+        try {
+            for (var results = await(queue.pull()); results.isPresent(); results = await(queue.pull())) {
+                send(results.get(), records, transaction);
+            }
+        } finally {
+            queue.cancel();
+        }
+        checkNotCancelled();
+        return batch.consumed();
+    }
+
+    /** A result whose input is unknown is sent in a span that links to all inputs. A failed record fails the commit. */
+    private void send(List<ProducerRecord> results, List<ConsumerRecord> inputs, Producer transaction) {
+        for (int next = 0; next < results.size(); ) {
+            boolean hasTrace = results.get(next).hasTrace();
+            Tracing tracing = hasTrace ? Tracing.NONE : input.client().tracing();
+            Tracing.Processing span = tracing.startProcess(input.requireGroup().groupId(), inputs, 0);
+            try (span) {
+                while (next < results.size() && results.get(next).hasTrace() == hasTrace) {
+                    transaction.send(results.get(next++), (written, failure) -> {});
                 }
             }
         }
     }
 
-    private void transact(
-            List<ConsumerRecord> records,
-            Consumer consumer,
-            TransactionalProducer producer,
-            Transactional.Processor processor)
-            throws Exception {
-        // Positions also pass markers and aborted records, so they can advance without any records.
-        records.forEach(record -> committed.remove(record.topicPartition()));
-        Map<TopicPartition, Long> offsets = new HashMap<>();
-        consumer.assignment()
-                .forEach(partition -> consumer.position(partition).ifPresent(next -> offsets.put(partition, next)));
-        offsets.entrySet().removeAll(committed.entrySet());
-        if (offsets.isEmpty()) {
-            return;
-        }
-        Source<ProducerRecord, ?> results =
-                records.isEmpty() ? Source.empty() : processor.process(records, this::isCancelled);
-        producer.beginTransaction();
-        send(results, producer);
-        producer.sendOffsets(
-                offsets.entrySet().stream()
-                        .collect(Collectors.toMap(Map.Entry::getKey, next -> new OffsetAndMetadata(next.getValue()))),
-                consumer.groupMetadata());
-        checkNotCancelled();
-        producer.commitTransaction();
-        committed.putAll(offsets);
-        output.add(List.of(new Transactional.Commit(records.size(), Map.copyOf(offsets))));
+    @Override
+    public String metadataOf(TopicPartition partition) {
+        return processor().metadataOf(partition);
     }
 
-    private void send(Source<ProducerRecord, ?> results, Producer producer) throws Exception {
-        SinkQueueWithCancel<List<ProducerRecord>> queue = results.groupedWithin(100, Duration.ofMillis(20))
-                .completionTimeout(transactional.settings().timeout())
-                .runWith(Sink.queue(), transactional.system());
-        try {
-            for (var batch = await(queue.pull()); batch.isPresent(); batch = await(queue.pull())) {
-                // A failed record fails the commit.
-                batch.get().forEach(record -> producer.send(record, (written, failure) -> {}));
-            }
-        } finally {
-            queue.cancel();
-        }
+    @Override
+    public void onCommitted(int consumed, Map<TopicPartition, OffsetAndMetadata> offsets) {
+        Map<TopicPartition, Long> positions = new HashMap<>();
+        offsets.forEach((partition, next) -> positions.put(partition, next.offset()));
+        output.add(List.of(new Transactional.Commit(consumed, Map.copyOf(positions))));
     }
 
-    private <T> T await(CompletionStage<T> stage) throws InterruptedException, ExecutionException {
+    @Override
+    public void release(Set<TopicPartition> partitions) {
+        processor().release(partitions);
+    }
+
+    private <T> T await(CompletionStage<T> stage) {
         CompletableFuture<T> future = stage.toCompletableFuture();
-        while (true) {
+        do {
             checkNotCancelled();
-            try {
-                return future.get(TICK.toMillis(), TimeUnit.MILLISECONDS);
-            } catch (TimeoutException e) {
-                // The flow is still running.
-            }
-        }
+        } while (!Futures.awaitDone(future, TICK));
+        return future.join();
     }
 
     private boolean isCancelled() {
-        return output.isClosed() || isShuttingDown();
+        return output.isClosed() || isShuttingDown() || Thread.currentThread().isInterrupted();
     }
 
     private void checkNotCancelled() {
         if (isCancelled()) {
             throw new CancellationException();
         }
-    }
-
-    private RebalanceListener listener(Consumer consumer, Transactional.Processor processor) {
-        return new RebalanceListener() {
-            @Override
-            public void onPartitionsAssigned(Set<TopicPartition> partitions) {
-                consumer.pause(partitions);
-                wake();
-            }
-
-            @Override
-            public void onPartitionsRevoked(Set<TopicPartition> partitions) {
-                onPartitionsLost(partitions);
-            }
-
-            @Override
-            public void onPartitionsLost(Set<TopicPartition> partitions) {
-                committed.keySet().removeAll(partitions);
-                processor.release(partitions);
-            }
-        };
     }
 }

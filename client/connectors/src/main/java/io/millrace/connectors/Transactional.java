@@ -3,7 +3,6 @@ package io.millrace.connectors;
 import akka.actor.ClassicActorSystemProvider;
 import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Source;
-import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.TypedRecord;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionSettings;
@@ -15,16 +14,18 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * Exactly-once processing from topics to topics (KIP-447). The records of each poll run through a flow to its end. Its
+ * Exactly-once processing from topics to topics (KIP-447). A batch of records runs through a flow to its end. Its
  * output and the consumed offsets are then committed in one transaction. The flow may therefore filter, expand and
- * reorder. It starts again for each transaction, so operators such as {@code scan} keep no state between them.
+ * reorder. It starts again for each transaction, so operators such as {@code scan} keep no state between them. A batch
+ * ends after a sixth of the transaction timeout, so a slow flow commits regularly.
  *
- * <p>Any failure aborts the transaction and fails the source. Cancelling the source also aborts, unless the commit has
- * started. A new run continues after the last commit, so wrap the source in a {@code RestartSource}.
+ * <p>A transaction that fails because of an outage or a rebalance is repeated. A failure of the flow aborts the
+ * transaction and fails the source. Cancelling the source also aborts, unless the flow has finished. A new run continues
+ * after the last commit, so wrap the source in a {@code RestartSource}.
  *
  * @param system runs the flow of each transaction
  * @param transactionalId unique to this instance of the application, and the same after a restart
- * @param settings its timeout also limits how long the flow may take for one poll
+ * @param settings its timeout also limits how long the flow may take for one batch
  */
 public record Transactional(ClassicActorSystemProvider system, String transactionalId, TransactionSettings settings) {
     /**
@@ -35,18 +36,28 @@ public record Transactional(ClassicActorSystemProvider system, String transactio
      */
     public record Commit(int consumed, Map<TopicPartition, Long> offsets) {}
 
-    /** A transformation with state. It is discarded after a failed transaction, so it needs no rollback. */
+    /** A transformation with state. Its methods run on the source's thread, and may block. */
     @FunctionalInterface
     public interface Processor {
-        /**
-         * Returns the output for the records of one poll. It runs on the source's thread before the transaction begins,
-         * and may block.
-         *
-         * @param isCancelled becomes true when the result is no longer needed
-         */
-        Source<ProducerRecord, ?> process(List<ConsumerRecord> records, BooleanSupplier isCancelled);
+        /** Returns the output for the records that it takes from the input, now or while the returned source runs. */
+        Source<ProducerRecord, ?> process(TransactionInput input);
 
-        /** Discards the state of partitions that were revoked or lost. No transaction is open. */
+        /**
+         * Runs after each poll and at least once a second, for example to restore state.
+         *
+         * @param isCancelled becomes true when the source has been cancelled
+         * @return whether {@link #process} must be called even if there are no records
+         */
+        default boolean prepare(Set<TopicPartition> assigned, BooleanSupplier isCancelled) {
+            return false;
+        }
+
+        /** Returns the metadata to commit with a partition's offset. */
+        default String metadataOf(TopicPartition partition) {
+            return "";
+        }
+
+        /** Discards the state of partitions that were revoked or lost, or of all partitions after an abort. */
         default void release(Set<TopicPartition> partitions) {}
     }
 
@@ -65,8 +76,10 @@ public record Transactional(ClassicActorSystemProvider system, String transactio
         return process(
                 input,
                 topics,
-                () -> (records, isCancelled) ->
-                        Source.from(records).map(input::deserialize).via(transform));
+                () -> batch -> Source.fromIterator(() -> batch)
+                        .map(input::deserialize)
+                        .via(transform)
+                        .map(batch::continueTrace));
     }
 
     /** Like {@link #flow}, with a new processor for each run. The input's deserializers are not used. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import akka.Done;
 import akka.stream.javadsl.Sink;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.serialization.JsonSerde;
 import io.millrace.client.serialization.Serdes;
 import io.millrace.connectors.processing.Topology;
 import io.millrace.connectors.processing.TumblingWindows;
@@ -13,9 +14,12 @@ import io.millrace.connectors.processing.Windowed;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import java.time.Duration;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class TopologyTest extends StreamTestBase {
     private static final long BASE_MILLIS = System.currentTimeMillis() / 1_000 * 1_000;
@@ -99,6 +103,51 @@ class TopologyTest extends StreamTestBase {
         join(first.drainAndShutdown());
 
         assertThat(read(output)).containsExactlyInAnyOrder("k0@0=abc", "k1@0=abc");
+    }
+
+    /** One input is empty and one is sparse, so neither ever passes a window by its own events. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    @SuppressWarnings("NullAway") // It loses the key's annotation when it infers the type of a function.
+    void backlogIsCountedCompletelyAfterGroupBy(int levels) {
+        CLIENT.admin().growTopic(input, 6);
+        long startMillis = BASE_MILLIS / 60_000 * 60_000 - 7_200_000;
+        // The events after the first hour close its windows, on both levels.
+        write(IntStream.range(0, 3_900)
+                .mapToObj(second -> ProducerRecord.of(input, Bytes.utf8("shop-" + second % 7))
+                        .withPartition(second == 10 ? 4 : second % 4)
+                        .withTimestamp(startMillis + second * 1_000L))
+                .toList());
+        var minutes = new TumblingWindows(Duration.ofMinutes(1), Duration.ofSeconds(15));
+        var longs = JsonSerde.of(Long.class);
+        Topology topology = new Topology(group);
+        var counts = topology.stream(input, Serdes.string(), Serdes.string())
+                .groupBy("shop", (key, shop) -> shop, Serdes.string(), Serdes.string())
+                .aggregate("count", minutes, longs, 0L, (count, shop) -> count + 1)
+                .results();
+        if (levels == 2) {
+            counts = counts.map((shop, minute) -> minute.value())
+                    .groupBy("all", (shop, count) -> "all", Serdes.string(), longs)
+                    .aggregate("total", minutes, longs, 0L, Long::sum)
+                    .results();
+        }
+        counts.filter((key, minute) -> minute.startMillis() < startMillis + 3_600_000)
+                .map((key, minute) -> minute.value())
+                .to(output, longs);
+        var source = topology.source(CLIENT, Transactional.create(SYSTEM, newName()))
+                .toMat(Sink.ignore(), DrainingControl::new);
+
+        var first = source.run(SYSTEM);
+        Await.until("the input is read", () -> committed() == 3_900);
+        join(first.drainAndShutdown());
+        var second = source.run(SYSTEM);
+
+        Await.until(
+                "3,600 events are counted",
+                () -> read(output).stream().mapToLong(Long::parseLong).sum(),
+                sum -> sum == 3_600 || highWatermark(group + "-rejected") > 0);
+        join(second.drainAndShutdown());
+        assertThat(read(group + "-rejected").size()).isZero();
     }
 
     @Test

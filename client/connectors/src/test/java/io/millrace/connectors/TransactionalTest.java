@@ -21,6 +21,8 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
 
@@ -74,6 +76,27 @@ class TransactionalTest extends StreamTestBase {
                         .toList())
                 .isEqualTo(numbers(0, 2_000));
         assertThat(committed()).isEqualTo(2_500);
+    }
+
+    /** The batches have grown large when the flow slows down, so only the elapsed time can end one in time. */
+    @Test
+    void flowThatSlowsDownCommitsWithinAPoll() {
+        write(0, numbers(0, 2_000));
+        Executor slow = CompletableFuture.delayedExecutor(200, TimeUnit.MILLISECONDS);
+        var flow = Flow.<TypedRecord<String, String>>create()
+                .mapAsync(
+                        1,
+                        record -> CompletableFuture.supplyAsync(
+                                () -> copy(record), record.offset() < 400 ? Runnable::run : slow));
+
+        var running = new Transactional(SYSTEM, group, TransactionSettings.DEFAULT.withTimeout(Duration.ofSeconds(9)))
+                .flow(settings, List.of(input), flow)
+                .toMat(Sink.ignore(), DrainingControl::new)
+                .run(SYSTEM);
+
+        Await.until("slow records are committed", () -> committed() > 410);
+        join(running.drainAndShutdown());
+        assertThat(read(output)).isEqualTo(numbers(0, (int) committed()));
     }
 
     @Test

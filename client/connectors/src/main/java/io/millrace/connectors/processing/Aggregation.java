@@ -46,14 +46,16 @@ public final class Aggregation<K, A> {
                         timeMillis,
                         stored -> values.serialize(changelog, aggregator.apply(decode(stored.orElse(initial)))))) {
             task.reject("Late event: the window of " + Instant.ofEpochMilli(timeMillis) + " is closed");
+        } else {
+            task.currentInput().ifPresent(input -> task.store(this).advance(input, timeMillis));
         }
     }
 
     void flush(Task task) {
         task.store(this)
-                .flush(task.current().offset() + 1, emitter(task, updates), emitter(task, results))
+                .flush(task.nextOffset(), emitter(task, updates), emitter(task, results))
                 .forEach(change -> task.send(ProducerRecord.of(changelog, change.key(), change.value())
-                        .withPartition(task.current().partition())));
+                        .withPartition(task.partition.partition())));
     }
 
     private BiConsumer<WindowStore.Slot, Bytes> emitter(Task task, EventStream<K, Windowed<A>> stream) {
@@ -63,7 +65,7 @@ public final class Aggregation<K, A> {
                     task,
                     keys.deserialize(changelog, slot.key()),
                     new Windowed<>(slot.startMillis(), endMillis, decode(value)),
-                    Math.min(endMillis - 1, task.store(this).streamTimeMillis()));
+                    Math.min(endMillis - 1, task.store(this).highestTimeMillis()));
         };
     }
 

@@ -86,8 +86,8 @@ public final class EventStream<K, V> {
     }
 
     /**
-     * Gives each event a new key, and moves it to that key's partition of the topic {@code APP-NAME-repartition}. This
-     * interleaves the input partitions, so a later grace period must cover how far they can drift apart.
+     * Gives each event a new key, and moves it to that key's partition of the topic {@code APP-NAME-repartition}. A
+     * later window closes when every input partition has passed it or has no unprocessed records.
      *
      * @throws IllegalArgumentException if the name is already in use
      */
@@ -98,7 +98,8 @@ public final class EventStream<K, V> {
         // read.
         add((task, key, value, time) ->
                 task.send(record(topic, selector.apply(key, value), newKeys, values.serialize(topic, value))
-                        .withHeader(Topology.TIME_HEADER, Bytes.utf8(Long.toString(time)))));
+                        .withHeader(Topology.TIME_HEADER, Bytes.utf8(Long.toString(time)))
+                        .withHeader(Topology.ORIGIN_HEADER, Bytes.utf8(Integer.toString(task.partition.partition())))));
         return topology.stream(topic, newKeys, values);
     }
 

@@ -1,53 +1,168 @@
 package io.millrace.connectors.processing;
 
+import io.millrace.client.admin.GroupDescription.PartitionProgress;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.Header;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.function.BiConsumer;
-import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** The processing of one input partition. It collects its output, and performs no I/O. Not thread-safe. */
+/**
+ * The processing of one partition. It collects its output, and performs no I/O. Not thread-safe.
+ *
+ * <p>A window closes when all inputs of its task have passed it. A partition of the application's topic is a single
+ * input. After {@code groupBy}, each partition of that topic is one input, which passes a window with an event or with an
+ * {@link InputBarrier}. After a second {@code groupBy}, the events are in no order, so only barriers close windows.
+ */
 final class Task {
+    static final String WAITING_SINCE = "waiting-since=";
+
     private static final int REASON_LENGTH_MAX = 500;
 
     /** The part of a topology that reads one topic. The aggregations are in the order of their creation. */
     record Plan(BiConsumer<Task, ConsumerRecord> input, List<Aggregation<?, ?>> aggregations) {}
 
+    /** A barrier, with the task's position and each store's highest event time at its start. */
+    private record Wait(InputBarrier barrier, long offset, Map<WindowStore, Long> timesMillis) {}
+
+    final TopicPartition partition;
+
+    /** The topics through which events reach this task's topic, starting with the application's. */
+    private final List<String> upstreamTopics;
+
+    private final int partitions;
+    private final Map<Integer, Wait> waitsByInput = new HashMap<>();
+
+    /** For each input, the task's position at the start of the last barrier that has passed. */
+    private final long[] passedOffsets;
+
+    private long nextOffset;
+    private boolean hasUnflushedRecords;
     private final Plan plan;
     private final String rejectedTopic;
     private final Map<Aggregation<?, ?>, WindowStore> stores = new LinkedHashMap<>();
     private final List<ProducerRecord> output = new ArrayList<>();
     private @Nullable ConsumerRecord current;
 
-    Task(Plan plan, String rejectedTopic, Function<Aggregation<?, ?>, WindowStore> restore) {
-        this.plan = plan;
-        this.rejectedTopic = rejectedTopic;
-        plan.aggregations().forEach(aggregation -> stores.put(aggregation, restore.apply(aggregation)));
+    /**
+     * Creates a task.
+     *
+     * @param partitions the number of partitions of each upstream topic
+     * @param restore fills an empty store from its changelog
+     */
+    Task(
+            Topology topology,
+            TopicPartition partition,
+            int partitions,
+            BiConsumer<Aggregation<?, ?>, WindowStore> restore) {
+        this.partition = partition;
+        this.partitions = partitions;
+        this.plan = topology.plan(partition.topic());
+        this.rejectedTopic = topology.rejectedTopic();
+        this.upstreamTopics = topology.upstreamTopics(partition.topic());
+        this.passedOffsets = new long[upstreamTopics.size() == 1 ? partitions : 1];
+        for (Aggregation<?, ?> aggregation : plan.aggregations()) {
+            WindowStore store = new WindowStore(aggregation.changelog, aggregation.windows, passedOffsets.length);
+            restore.accept(aggregation, store);
+            stores.put(aggregation, store);
+            nextOffset = Math.max(nextOffset, store.nextOffset());
+        }
     }
 
-    /** Returns the results and the changelog records for at least one input record. */
-    List<ProducerRecord> process(List<ConsumerRecord> records) {
-        stores.values().forEach(store -> store.checkContinuesAt(records.get(0).offset()));
-        for (ConsumerRecord record : records) {
-            current = record;
-            plan.input().accept(this, record);
+    void process(ConsumerRecord record) {
+        stores.values().forEach(store -> store.checkContinuesAt(record.offset()));
+        current = record;
+        nextOffset = record.offset() + 1;
+        hasUnflushedRecords = true;
+        plan.input().accept(this, record);
+        current = null;
+    }
+
+    /** Returns the results and the changelog records since the last call. */
+    List<ProducerRecord> flush() {
+        if (hasUnflushedRecords || hasClosedWindow()) {
+            stores.keySet().forEach(aggregation -> aggregation.flush(this));
         }
-        stores.keySet().forEach(aggregation -> aggregation.flush(this));
+        hasUnflushedRecords = false;
         List<ProducerRecord> result = List.copyOf(output);
         output.clear();
-        current = null;
         return result;
     }
 
-    /** Returns the input record that is being processed, or the last one during a flush. */
-    ConsumerRecord current() {
-        return Objects.requireNonNull(current);
+    long nextOffset() {
+        return nextOffset;
+    }
+
+    /** Returns the input whose time the current event advances, or empty if the event is not in time order. */
+    OptionalInt currentInput() {
+        if (upstreamTopics.isEmpty()) {
+            return OptionalInt.of(0);
+        }
+        String origin = current == null || upstreamTopics.size() > 1
+                ? null
+                : Header.lastText(current.headers(), Topology.ORIGIN_HEADER, 9);
+        return origin == null || Integer.parseInt(origin) >= partitions
+                ? OptionalInt.empty()
+                : OptionalInt.of(Integer.parseInt(origin));
+    }
+
+    boolean hasClosedWindow() {
+        return stores.values().stream().anyMatch(WindowStore::hasClosedWindow);
+    }
+
+    boolean isWaitingForInputs() {
+        return stores.values().stream().anyMatch(WindowStore::isWaitingForInputs);
+    }
+
+    /**
+     * Advances the barriers, and starts one for each input that has none. A new barrier first reads offsets at the next
+     * call, which gives the records that producers have in flight time to arrive.
+     */
+    void advanceBarriers(Map<TopicPartition, PartitionProgress> group) {
+        Map<WindowStore, Long> timesMillis = new HashMap<>();
+        stores.values().forEach(store -> timesMillis.put(store, store.highestTimeMillis()));
+        IntStream.range(0, passedOffsets.length).forEach(input -> {
+            Wait wait = waitsByInput.get(input);
+            if (wait == null) {
+                waitsByInput.put(input, new Wait(newBarrier(input), nextOffset, timesMillis));
+            } else if (wait.barrier().advance(group)) {
+                wait.timesMillis().forEach((store, timeMillis) -> store.advance(input, timeMillis));
+                passedOffsets[input] = wait.offset();
+                waitsByInput.remove(input);
+            }
+        });
+    }
+
+    private InputBarrier newBarrier(int input) {
+        List<List<TopicPartition>> stages = new ArrayList<>();
+        for (String topic : upstreamTopics) {
+            IntStream numbers = upstreamTopics.size() == 1 ? IntStream.of(input) : IntStream.range(0, partitions);
+            stages.add(numbers.mapToObj(number -> new TopicPartition(topic, number))
+                    .toList());
+        }
+        stages.add(List.of(partition));
+        return new InputBarrier(stages);
+    }
+
+    /**
+     * Returns the metadata of this task's committed offset. While windows wait for inputs, it tells the barriers of later
+     * tasks up to which offset the results have been emitted.
+     */
+    String offsetMetadata() {
+        return isWaitingForInputs()
+                ? WAITING_SINCE + Arrays.stream(passedOffsets).min().orElseThrow()
+                : "";
     }
 
     WindowStore store(Aggregation<?, ?> aggregation) {
@@ -59,13 +174,12 @@ final class Task {
     }
 
     void send(ProducerRecord record) {
-        output.add(record);
+        output.add(current == null ? record : record.withTraceOf(current));
     }
 
     /** Reports the current input record. Its position stands for it, because a copy with more headers may be too large. */
     void reject(String reason) {
-        String position = current().topic() + ":" + current().partition() + ":"
-                + current().offset();
+        String position = partition.topic() + ":" + partition.partition() + ":" + (nextOffset - 1);
         send(ProducerRecord.of(
                 rejectedTopic,
                 Bytes.utf8(position),

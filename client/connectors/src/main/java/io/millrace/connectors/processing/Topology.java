@@ -35,10 +35,13 @@ import java.util.function.BiConsumer;
 public final class Topology {
     static final String TIME_HEADER = "event-time";
 
+    /** In a repartition topic, the number of the partition from which the event came. */
+    static final String ORIGIN_HEADER = "event-origin";
+
     /** A topic with the same number of partitions and replicas as an input topic. */
     private record InternalTopic(String input, String cleanupPolicy) {}
 
-    private final String applicationId;
+    final String applicationId;
     private final Map<String, Task.Plan> plans = new LinkedHashMap<>();
     private final Map<String, InternalTopic> internalTopics = new LinkedHashMap<>();
     private boolean sealed;
@@ -117,14 +120,15 @@ public final class Topology {
         return transactions.process(
                 new SourceSettings<>(client, Serdes.bytes(), Serdes.bytes(), consumer),
                 List.copyOf(plans.keySet()),
-                () -> {
-                    createTopics(client.admin());
-                    return new TopologyProcessor(
-                            this, client, Runtime.getRuntime().maxMemory() / 2);
-                });
+                () -> new TopologyProcessor(
+                        this,
+                        client,
+                        createTopics(client.admin()),
+                        Runtime.getRuntime().maxMemory() / 2));
     }
 
-    private void createTopics(Admin admin) {
+    /** Returns the input topics and the internal topics by name. */
+    private Map<String, TopicDescription> createTopics(Admin admin) {
         Map<String, TopicDescription> known = new HashMap<>();
         plans.keySet().stream()
                 .filter(name -> !internalTopics.containsKey(name))
@@ -158,6 +162,7 @@ public final class Topology {
             }
             known.put(name, topic);
         });
+        return known;
     }
 
     String addInternalTopic(String suffix, String input, String cleanupPolicy) {
@@ -168,6 +173,17 @@ public final class Topology {
                     "Two steps would use the topic '" + name + "'. Give them different names");
         }
         return name;
+    }
+
+    /** Returns the topics through which events reach a topic, starting with the application's own. */
+    List<String> upstreamTopics(String topic) {
+        List<String> upstream = new ArrayList<>();
+        for (var internal = internalTopics.get(topic);
+                internal != null;
+                internal = internalTopics.get(internal.input())) {
+            upstream.add(0, internal.input());
+        }
+        return upstream;
     }
 
     String rejectedTopic() {

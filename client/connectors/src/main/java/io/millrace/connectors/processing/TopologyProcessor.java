@@ -2,12 +2,14 @@ package io.millrace.connectors.processing;
 
 import akka.stream.javadsl.Source;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.admin.GroupDescription.PartitionProgress;
+import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.connectors.TransactionInput;
 import io.millrace.connectors.Transactional;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
@@ -18,36 +20,71 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 
-/** One run of a topology. It restores a partition's task before the partition's first record. Not thread-safe. */
+/** One run of a topology. It restores a partition's task when the partition is assigned. Not thread-safe. */
 final class TopologyProcessor implements Transactional.Processor {
+    /** How often the group's progress is read while windows wait for inputs. */
+    private static final long BARRIER_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final Topology topology;
     private final MillraceClient client;
     private final long stateBytesMax;
     private final Map<TopicPartition, Task> tasks = new HashMap<>();
+    private final Map<String, TopicDescription> topics;
+    private long nextBarrierNanos = System.nanoTime();
 
-    TopologyProcessor(Topology topology, MillraceClient client, long stateBytesMax) {
+    TopologyProcessor(
+            Topology topology, MillraceClient client, Map<String, TopicDescription> topics, long stateBytesMax) {
+        this.topics = topics;
         this.topology = topology;
         this.client = client;
         this.stateBytesMax = stateBytesMax;
     }
 
     @Override
-    public Source<ProducerRecord, ?> process(List<ConsumerRecord> records, BooleanSupplier isCancelled) {
+    public boolean prepare(Set<TopicPartition> assigned, BooleanSupplier isCancelled) {
+        assigned.forEach(partition -> taskOf(partition, isCancelled));
+        if (nextBarrierNanos - System.nanoTime() <= 0 && tasks.values().stream().anyMatch(Task::isWaitingForInputs)) {
+            Map<TopicPartition, PartitionProgress> group = new HashMap<>();
+            client.admin()
+                    .describeGroup(topology.applicationId)
+                    .partitions()
+                    .forEach(progress -> group.put(progress.partition(), progress));
+            assigned.stream()
+                    .map(partition -> taskOf(partition, isCancelled))
+                    .filter(Task::isWaitingForInputs)
+                    .forEach(task -> task.advanceBarriers(group));
+            nextBarrierNanos = System.nanoTime() + BARRIER_INTERVAL_NANOS;
+        }
+        return tasks.values().stream().anyMatch(Task::hasClosedWindow);
+    }
+
+    private Task taskOf(TopicPartition partition, BooleanSupplier isCancelled) {
+        return tasks.computeIfAbsent(
+                partition,
+                added -> new Task(
+                        topology,
+                        added,
+                        Objects.requireNonNull(topics.get(added.topic()))
+                                .partitions()
+                                .size(),
+                        (aggregation, store) ->
+                                restore(store, client.reader(aggregation.changelog, added.partition()), isCancelled)));
+    }
+
+    @Override
+    public String metadataOf(TopicPartition partition) {
+        return Objects.requireNonNull(tasks.get(partition)).offsetMetadata();
+    }
+
+    @Override
+    public Source<ProducerRecord, ?> process(TransactionInput input) {
+        input.forEachRemaining(
+                record -> taskOf(record.topicPartition(), input::isCancelled).process(record));
         List<ProducerRecord> output = new ArrayList<>();
-        records.stream()
-                .collect(Collectors.groupingBy(ConsumerRecord::topicPartition))
-                .forEach((partition, own) -> {
-                    Task task = tasks.computeIfAbsent(
-                            partition,
-                            added -> new Task(
-                                    topology.plan(added.topic()),
-                                    topology.rejectedTopic(),
-                                    aggregation -> restore(aggregation, added.partition(), isCancelled)));
-                    output.addAll(task.process(own));
-                });
+        tasks.values().forEach(task -> output.addAll(task.flush()));
         checkStateSize(0);
         return Source.from(output);
     }
@@ -61,9 +98,7 @@ final class TopologyProcessor implements Transactional.Processor {
      * Reads up to the high watermark, not only to the last stable offset. The previous owner's last transaction may be
      * committed although its marker has not arrived, or may lie behind the open transaction of a crashed instance.
      */
-    private WindowStore restore(Aggregation<?, ?> aggregation, int partition, BooleanSupplier isCancelled) {
-        WindowStore store = new WindowStore(aggregation.changelog, aggregation.windows);
-        PartitionReader reader = client.reader(aggregation.changelog, partition);
+    private void restore(WindowStore store, PartitionReader reader, BooleanSupplier isCancelled) {
         FetchOptions current = new FetchOptions(1, 1, Duration.ZERO)
                 .withLinearizable(true)
                 .withIsolationLevel(IsolationLevel.READ_UNCOMMITTED);
@@ -80,7 +115,6 @@ final class TopologyProcessor implements Transactional.Processor {
             checkStateSize(store.sizeBytes());
             offset = fetched.nextOffset();
         }
-        return store;
     }
 
     private void checkStateSize(long restoringBytes) {

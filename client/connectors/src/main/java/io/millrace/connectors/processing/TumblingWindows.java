@@ -4,7 +4,8 @@ import java.time.Duration;
 
 /**
  * Adjacent windows of event time, aligned to the Unix epoch. A window closes when its partition has seen an event at
- * least {@code grace} after the window's end. The wall clock closes no window.
+ * least {@code grace} after the window's end. After {@code groupBy}, it also waits for the input partitions that are
+ * behind. The wall clock closes no window.
  *
  * @param size at least 1 ms
  * @param grace not negative

@@ -3,6 +3,7 @@ package io.millrace.connectors.processing;
 import io.millrace.protocol.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In the changelog, an aggregate's key is the window's start (8 bytes) followed by the event's key, and a tombstone
  * closes it. The record with a one-byte key holds the window size, the grace period, the stream time and the next input
- * offset (8 bytes each).
+ * offset (8 bytes each). The highest event time follows if it is ahead of the stream time.
  */
 final class WindowStore {
     private static final Bytes PROGRESS_KEY = Bytes.wrap(new byte[1]);
@@ -35,13 +36,20 @@ final class WindowStore {
     private final long graceMillis;
     private final NavigableMap<Long, Map<Bytes, Bytes>> windows = new TreeMap<>();
     private final Map<Slot, Bytes> changed = new LinkedHashMap<>();
-    /** The highest event time so far. */
+    /** The time that all inputs have passed. It decides which windows are closed. */
     private long streamTimeMillis;
+
+    /** The time that each input has passed since this store was created. */
+    private final long[] inputTimesMillis;
+
+    private long highestTimeMillis;
 
     private long nextOffset;
     private long sizeBytes;
 
-    WindowStore(String changelog, TumblingWindows settings) {
+    /** Creates a store whose events come from this many inputs, each of which is roughly in time order. */
+    WindowStore(String changelog, TumblingWindows settings, int inputs) {
+        this.inputTimesMillis = new long[inputs];
         this.changelog = changelog;
         this.sizeMillis = settings.size().toMillis();
         this.graceMillis = settings.grace().toMillis();
@@ -51,8 +59,31 @@ final class WindowStore {
         return sizeBytes;
     }
 
-    long streamTimeMillis() {
-        return streamTimeMillis;
+    long highestTimeMillis() {
+        return highestTimeMillis;
+    }
+
+    long nextOffset() {
+        return nextOffset;
+    }
+
+    /** Records that an input has passed a time. */
+    void advance(int input, long timeMillis) {
+        boolean wasSlowest = inputTimesMillis[input] <= streamTimeMillis;
+        inputTimesMillis[input] = Math.max(inputTimesMillis[input], timeMillis);
+        if (wasSlowest) {
+            streamTimeMillis = Math.max(
+                    streamTimeMillis, Arrays.stream(inputTimesMillis).min().orElseThrow());
+        }
+    }
+
+    /** Returns whether some input has passed a window whose results have not been emitted. */
+    boolean isWaitingForInputs() {
+        return !windows.isEmpty() && hasPassed(highestTimeMillis, windows.firstKey());
+    }
+
+    boolean hasClosedWindow() {
+        return !windows.isEmpty() && isClosed(windows.firstKey());
     }
 
     /** Throws if the state already includes the input record at this offset. */
@@ -73,7 +104,7 @@ final class WindowStore {
         if (isClosed(slot.startMillis())) {
             return false;
         }
-        streamTimeMillis = Math.max(streamTimeMillis, timeMillis);
+        highestTimeMillis = Math.max(highestTimeMillis, timeMillis);
         Bytes value = aggregator.apply(Optional.ofNullable(
                 windows.getOrDefault(slot.startMillis(), Map.of()).get(key)));
         put(slot, value);
@@ -82,7 +113,11 @@ final class WindowStore {
     }
 
     private boolean isClosed(long startMillis) {
-        return streamTimeMillis - startMillis - sizeMillis >= graceMillis;
+        return hasPassed(streamTimeMillis, startMillis);
+    }
+
+    private boolean hasPassed(long timeMillis, long startMillis) {
+        return timeMillis - startMillis - sizeMillis >= graceMillis;
     }
 
     /** Reports the changed aggregates, reports and removes the closed ones, and returns the changelog records. */
@@ -95,7 +130,7 @@ final class WindowStore {
             }
         });
         changed.clear();
-        while (!windows.isEmpty() && isClosed(windows.firstKey())) {
+        while (hasClosedWindow()) {
             var window = windows.pollFirstEntry();
             window.getValue().forEach((key, value) -> {
                 Slot slot = new Slot(window.getKey(), key);
@@ -105,12 +140,15 @@ final class WindowStore {
             });
         }
         nextOffset = newNextOffset;
-        ByteBuffer progress = ByteBuffer.allocate(4 * Long.BYTES)
+        ByteBuffer progress = ByteBuffer.allocate(5 * Long.BYTES)
                 .putLong(sizeMillis)
                 .putLong(graceMillis)
                 .putLong(streamTimeMillis)
                 .putLong(nextOffset);
-        changes.add(new Change(PROGRESS_KEY, Bytes.wrap(progress.array())));
+        if (highestTimeMillis > streamTimeMillis) {
+            progress.putLong(highestTimeMillis);
+        }
+        changes.add(new Change(PROGRESS_KEY, Bytes.wrap(progress.array()).slice(0, progress.position())));
         return changes;
     }
 
@@ -119,13 +157,16 @@ final class WindowStore {
         Bytes value = change.value();
         if (key.size() >= Long.BYTES) {
             put(new Slot(key.asByteBuffer().getLong(), key.slice(Long.BYTES, key.size())), value);
-        } else if (key.equals(PROGRESS_KEY) && value != null && value.size() == 4 * Long.BYTES) {
+        } else if (key.equals(PROGRESS_KEY)
+                && value != null
+                && (value.size() == 4 * Long.BYTES || value.size() == 5 * Long.BYTES)) {
             ByteBuffer progress = value.asByteBuffer();
             if (progress.getLong() != sizeMillis || progress.getLong() != graceMillis) {
                 throw incompatible("has another window size or grace period");
             }
             streamTimeMillis = progress.getLong();
             nextOffset = progress.getLong();
+            highestTimeMillis = progress.hasRemaining() ? progress.getLong() : streamTimeMillis;
         } else {
             throw incompatible("has a record of an unknown format");
         }

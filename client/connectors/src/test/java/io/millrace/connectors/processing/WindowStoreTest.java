@@ -19,7 +19,7 @@ class WindowStoreTest {
         Map<WindowStore.Slot, String> expected = new HashMap<>();
         Map<WindowStore.Slot, String> results = new HashMap<>();
         Map<Bytes, WindowStore.Change> changelog = new HashMap<>();
-        WindowStore store = new WindowStore("changelog", WINDOWS);
+        WindowStore store = new WindowStore("changelog", WINDOWS, 1);
         long latest = 0;
         for (int offset = 0; offset <= 200; offset++) {
             boolean isLast = offset == 200;
@@ -37,12 +37,13 @@ class WindowStoreTest {
                             time,
                             old -> Bytes.utf8(old.map(Bytes::toUtf8).orElse("") + value)))
                     .isEqualTo(onTime);
+            store.advance(0, time);
             if (isLast || random.nextInt(8) == 0) {
                 store.flush(offset + 1, (updated, total) -> {}, (closed, total) -> assertThat(
                                         results.put(closed, total.toUtf8()))
                                 .isNull())
                         .forEach(change -> changelog.put(change.key(), change));
-                WindowStore restored = new WindowStore("changelog", WINDOWS);
+                WindowStore restored = new WindowStore("changelog", WINDOWS, 1);
                 changelog.values().forEach(restored::restore);
                 assertThat(restored.sizeBytes()).isEqualTo(store.sizeBytes());
                 store = random.nextBoolean() ? restored : store;
