@@ -29,7 +29,7 @@ public final class Committer {
 
     /**
      * Acknowledges the messages of a queue source. If an outage or an expired lease prevents that, the message is
-     * delivered again, and the stream continues. {@link LeasedMessage#ack} would fail instead.
+     * delivered again, and the stream continues. Only an access error fails it.
      */
     public static <K, V> Sink<LeasedMessage<K, V>, CompletionStage<Done>> ackSink() {
         return Flow.<LeasedMessage<K, V>>create()

@@ -19,7 +19,7 @@ public final class TransactionInput implements Iterator<ConsumerRecord> {
     private int taken;
     private int end;
 
-    /** The value of {@link #taken} at the latest output, as long as every input has had an output before the next. */
+    /** The number of inputs that had been taken when the last output was matched to an input. */
     private int answered;
 
     TransactionInput(List<ConsumerRecord> records, Duration budget, BooleanSupplier isCancelled) {

@@ -32,7 +32,7 @@ public record Transactional(ClassicActorSystemProvider system, String transactio
      * A committed transaction.
      *
      * @param consumed the number of input records
-     * @param offsets the next offset of each partition that has advanced
+     * @param offsets the next offset of each partition that the transaction has committed
      */
     public record Commit(int consumed, Map<TopicPartition, Long> offsets) {}
 
@@ -43,7 +43,7 @@ public record Transactional(ClassicActorSystemProvider system, String transactio
         Source<ProducerRecord, ?> process(TransactionInput input);
 
         /**
-         * Runs after each poll and at least once a second, for example to restore state.
+         * Runs after each poll while the stream has demand, for example to restore state.
          *
          * @param isCancelled becomes true when the source has been cancelled
          * @return whether {@link #process} must be called even if there are no records

@@ -105,7 +105,7 @@ class TopologyTest extends StreamTestBase {
         assertThat(read(output)).containsExactlyInAnyOrder("k0@0=abc", "k1@0=abc");
     }
 
-    /** One input is empty and one is sparse, so neither ever passes a window by its own events. */
+    /** One input is empty and one is sparse, so neither ever passes a window by its own events. Most shops fall silent. */
     @ParameterizedTest
     @ValueSource(ints = {1, 2})
     @SuppressWarnings("NullAway") // It loses the key's annotation when it infers the type of a function.
@@ -114,7 +114,7 @@ class TopologyTest extends StreamTestBase {
         long startMillis = BASE_MILLIS / 60_000 * 60_000 - 7_200_000;
         // The events after the first hour close its windows, on both levels.
         write(IntStream.range(0, 3_900)
-                .mapToObj(second -> ProducerRecord.of(input, Bytes.utf8("shop-" + second % 7))
+                .mapToObj(second -> ProducerRecord.of(input, Bytes.utf8("shop-" + (second < 3_000 ? second % 7 : 0)))
                         .withPartition(second == 10 ? 4 : second % 4)
                         .withTimestamp(startMillis + second * 1_000L))
                 .toList());

@@ -579,9 +579,9 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Makes calls and consumers give up if no broker has ever responded within this time. A queue consumer then
-         * also gives up if its first attempt to join fails. This suits tools, which should report a wrong address. By
-         * default, a call waits for the {@link #timeout}, and a consumer waits until it is closed.
+         * Makes calls, {@code poll} and {@code forEach} give up if no broker has ever responded within this time. A
+         * queue consumer then also gives up if its first attempt to join fails. This suits tools, which should report a
+         * wrong address. By default, a call waits for the {@link #timeout}, and a consumer waits until it is closed.
          *
          * @param newFirstContactTimeout the time limit for a call until the first response of any broker
          * @return this builder

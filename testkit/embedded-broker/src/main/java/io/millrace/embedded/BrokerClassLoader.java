@@ -37,7 +37,7 @@ final class BrokerClassLoader extends URLClassLoader {
      */
     static synchronized EmbeddedBroker.Factory factory() {
         if (factory == null) {
-            // Log4j and others search the thread's class loader, so start the application's backend on its own thread.
+            // Initialize the application's logging before the context class loader changes, because Log4j searches it.
             var unused = LoggerFactory.getILoggerFactory();
             boolean hasBroker = APPLICATION.getResource("io/millrace/broker/Broker.class") != null;
             try {

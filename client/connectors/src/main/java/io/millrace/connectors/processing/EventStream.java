@@ -87,7 +87,7 @@ public final class EventStream<K, V> {
 
     /**
      * Gives each event a new key, and moves it to that key's partition of the topic {@code APP-NAME-repartition}. A
-     * later window closes when every input partition has passed it or has no unprocessed records.
+     * later window closes when every input partition has passed it or the records that it had by then are processed.
      *
      * @throws IllegalArgumentException if the name is already in use
      */

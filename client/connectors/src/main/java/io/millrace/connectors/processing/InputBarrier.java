@@ -3,23 +3,28 @@ package io.millrace.connectors.processing;
 import io.millrace.client.admin.GroupDescription.PartitionProgress;
 import io.millrace.protocol.TopicPartition;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 
 /**
- * Finds out when a task behind {@code groupBy} has received everything that one of its inputs had at some moment. That
- * input can then no longer hold back the windows that other inputs had passed at that moment. Without this, an idle
- * input, or one whose keys all go to other partitions, would keep every window open. Pure, and not thread-safe.
+ * A check that all records that were in an input at the barrier's start have reached a task. That input can then no
+ * longer hold back the windows that other inputs had passed by that time. Without barriers, an idle input, or one whose
+ * keys all go to other partitions, would keep every window open. Pure, and not thread-safe.
  *
  * <p>The barrier follows the records through the topics. It notes the end offsets of the first stage, and waits until
- * the group has processed them. All their output is then in the next stage, for which it does the same. The last stage is
- * the task's own partition.
+ * the group has processed them, and has emitted the windows that they close. All their output is then in the next stage,
+ * for which it does the same. The last stage is the task's own partition.
  */
 final class InputBarrier {
     private final Deque<List<TopicPartition>> stages;
     private final Map<TopicPartition, Long> endOffsets = new HashMap<>();
+
+    /** For each aggregation of the current stage, the event time up to which its windows must be emitted. */
+    private final List<Long> timesMillis = new ArrayList<>();
 
     InputBarrier(List<List<TopicPartition>> stages) {
         this.stages = new ArrayDeque<>(stages);
@@ -32,6 +37,14 @@ final class InputBarrier {
      * @param group the progress of the application's group, read after the previous call
      */
     boolean advance(Map<TopicPartition, PartitionProgress> group) {
+        if (!stages.isEmpty() && isProcessed(group) && (stages.size() == 1 || areWindowsEmitted(group))) {
+            stages.remove();
+            timesMillis.clear();
+        }
+        return stages.isEmpty();
+    }
+
+    private boolean isProcessed(Map<TopicPartition, PartitionProgress> group) {
         boolean hasPassed = true;
         for (TopicPartition partition : stages.element()) {
             PartitionProgress progress = group.get(partition);
@@ -39,18 +52,28 @@ final class InputBarrier {
                 progress.endOffset().ifPresent(end -> endOffsets.putIfAbsent(partition, end));
             }
             Long end = endOffsets.get(partition);
-            hasPassed &= progress != null && end != null && processedOffset(progress) >= end;
+            hasPassed &= progress != null
+                    && end != null
+                    && progress.committedOffset().orElse(0) >= end;
         }
-        if (hasPassed) {
-            stages.remove();
-        }
-        return stages.isEmpty();
+        return hasPassed;
     }
 
-    /** An earlier task may have read records whose results it still holds back; see {@link Task#offsetMetadata}. */
-    private long processedOffset(PartitionProgress progress) {
-        return stages.size() > 1 && progress.metadata().startsWith(Task.WAITING_SINCE)
-                ? Long.parseLong(progress.metadata().substring(Task.WAITING_SINCE.length()))
-                : progress.committedOffset().orElse(0);
+    /** The aggregations are checked in order, because the results of one can be the events of the next. */
+    private boolean areWindowsEmitted(Map<TopicPartition, PartitionProgress> group) {
+        String topic = stages.element().get(0).topic();
+        for (int aggregation = 0; ; aggregation++) {
+            OptionalLong highest = WindowProgress.highestTime(group, topic, aggregation);
+            if (highest.isEmpty()) {
+                return true;
+            }
+            if (aggregation == timesMillis.size()) {
+                timesMillis.add(highest.getAsLong());
+            }
+            long timeMillis = timesMillis.get(aggregation);
+            if (WindowProgress.of(group, topic, aggregation).anyMatch(task -> task.nextCloseMillis() <= timeMillis)) {
+                return false;
+            }
+        }
     }
 }

@@ -7,7 +7,6 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,19 +21,21 @@ import org.jspecify.annotations.Nullable;
  * The processing of one partition. It collects its output, and performs no I/O. Not thread-safe.
  *
  * <p>A window closes when all inputs of its task have passed it. A partition of the application's topic is a single
- * input. After {@code groupBy}, each partition of that topic is one input, which passes a window with an event or with an
- * {@link InputBarrier}. After a second {@code groupBy}, the events are in no order, so only barriers close windows.
+ * input. After {@code groupBy}, each partition of the source topic is one input, which passes a window with an event or
+ * with an {@link InputBarrier}. After a second {@code groupBy}, the events are in no order, so only barriers close windows.
+ *
+ * <p>The tasks before and after a {@code groupBy} also learn the highest event time of their topic's other partitions.
+ * Otherwise the last window of a quiet key would stay open, and its result would be late for the next aggregation.
  */
 final class Task {
-    static final String WAITING_SINCE = "waiting-since=";
 
     private static final int REASON_LENGTH_MAX = 500;
 
     /** The part of a topology that reads one topic. The aggregations are in the order of their creation. */
     record Plan(BiConsumer<Task, ConsumerRecord> input, List<Aggregation<?, ?>> aggregations) {}
 
-    /** A barrier, with the task's position and each store's highest event time at its start. */
-    private record Wait(InputBarrier barrier, long offset, Map<WindowStore, Long> timesMillis) {}
+    /** A barrier, with each store's highest event time at its start. */
+    private record Wait(InputBarrier barrier, Map<WindowStore, Long> timesMillis) {}
 
     final TopicPartition partition;
 
@@ -44,8 +45,8 @@ final class Task {
     private final int partitions;
     private final Map<Integer, Wait> waitsByInput = new HashMap<>();
 
-    /** For each input, the task's position at the start of the last barrier that has passed. */
-    private final long[] passedOffsets;
+    private final int inputs;
+    private final boolean sharesEventTime;
 
     private long nextOffset;
     private boolean hasUnflushedRecords;
@@ -71,9 +72,10 @@ final class Task {
         this.plan = topology.plan(partition.topic());
         this.rejectedTopic = topology.rejectedTopic();
         this.upstreamTopics = topology.upstreamTopics(partition.topic());
-        this.passedOffsets = new long[upstreamTopics.size() == 1 ? partitions : 1];
+        this.inputs = upstreamTopics.size() == 1 ? partitions : 1;
+        this.sharesEventTime = !upstreamTopics.isEmpty() || topology.isRepartitioned(partition.topic());
         for (Aggregation<?, ?> aggregation : plan.aggregations()) {
-            WindowStore store = new WindowStore(aggregation.changelog, aggregation.windows, passedOffsets.length);
+            WindowStore store = new WindowStore(aggregation.changelog, aggregation.windows, inputs);
             restore.accept(aggregation, store);
             stores.put(aggregation, store);
             nextOffset = Math.max(nextOffset, store.nextOffset());
@@ -121,6 +123,13 @@ final class Task {
         return stores.values().stream().anyMatch(WindowStore::hasClosedWindow);
     }
 
+    /** Returns whether the progress of other tasks can close one of this task's windows. */
+    boolean needsGroupProgress() {
+        return sharesEventTime
+                && stores.values().stream()
+                        .anyMatch(store -> store.progress().nextCloseMillis() != WindowProgress.NEVER);
+    }
+
     boolean isWaitingForInputs() {
         return stores.values().stream().anyMatch(WindowStore::isWaitingForInputs);
     }
@@ -130,18 +139,37 @@ final class Task {
      * call, which gives the records that producers have in flight time to arrive.
      */
     void advanceBarriers(Map<TopicPartition, PartitionProgress> group) {
-        Map<WindowStore, Long> timesMillis = new HashMap<>();
-        stores.values().forEach(store -> timesMillis.put(store, store.highestTimeMillis()));
-        IntStream.range(0, passedOffsets.length).forEach(input -> {
+        Map<WindowStore, Long> timesMillis = new LinkedHashMap<>();
+        int aggregation = 0;
+        for (WindowStore store : stores.values()) {
+            WindowProgress.highestTime(group, partition.topic(), aggregation++).ifPresent(store::observe);
+            timesMillis.put(store, store.highestTimeMillis());
+        }
+        if (!isWaitingForInputs()) {
+            waitsByInput.clear();
+            return;
+        }
+        for (int input = 0; input < inputs; input++) {
             Wait wait = waitsByInput.get(input);
             if (wait == null) {
-                waitsByInput.put(input, new Wait(newBarrier(input), nextOffset, timesMillis));
-            } else if (wait.barrier().advance(group)) {
-                wait.timesMillis().forEach((store, timeMillis) -> store.advance(input, timeMillis));
-                passedOffsets[input] = wait.offset();
+                waitsByInput.put(input, new Wait(newBarrier(input), timesMillis));
+            } else if (wait.barrier().advance(group) && advanceStores(input, wait)) {
                 waitsByInput.remove(input);
             }
-        });
+        }
+    }
+
+    /** Returns false if a store must emit its results first, because they may be the events of a later store. */
+    private static boolean advanceStores(int input, Wait wait) {
+        boolean hasPendingResults = false;
+        for (Map.Entry<WindowStore, Long> time : wait.timesMillis().entrySet()) {
+            if (hasPendingResults) {
+                return false;
+            }
+            time.getKey().advance(input, time.getValue());
+            hasPendingResults = time.getKey().hasClosedWindow();
+        }
+        return true;
     }
 
     private InputBarrier newBarrier(int input) {
@@ -155,14 +183,9 @@ final class Task {
         return new InputBarrier(stages);
     }
 
-    /**
-     * Returns the metadata of this task's committed offset. While windows wait for inputs, it tells the barriers of later
-     * tasks up to which offset the results have been emitted.
-     */
+    /** Returns the metadata to commit with this task's offset. */
     String offsetMetadata() {
-        return isWaitingForInputs()
-                ? WAITING_SINCE + Arrays.stream(passedOffsets).min().orElseThrow()
-                : "";
+        return sharesEventTime ? WindowProgress.encode(stores.values().stream().map(WindowStore::progress)) : "";
     }
 
     WindowStore store(Aggregation<?, ?> aggregation) {

@@ -186,6 +186,11 @@ public final class Topology {
         return upstream;
     }
 
+    /** Returns whether a {@code groupBy} follows in the steps of a topic. */
+    boolean isRepartitioned(String topic) {
+        return plans.keySet().stream().anyMatch(other -> upstreamTopics(other).contains(topic));
+    }
+
     String rejectedTopic() {
         return applicationId + "-rejected";
     }

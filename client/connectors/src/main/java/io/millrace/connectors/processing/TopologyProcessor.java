@@ -4,6 +4,7 @@ import akka.stream.javadsl.Source;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.GroupDescription.PartitionProgress;
 import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.IsolationLevel;
@@ -28,12 +29,15 @@ final class TopologyProcessor implements Transactional.Processor {
     /** How often the group's progress is read while windows wait for inputs. */
     private static final long BARRIER_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** How often it is read otherwise, to learn whether other partitions have passed an open window. */
+    private static final long IDLE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     private final Topology topology;
     private final MillraceClient client;
     private final long stateBytesMax;
     private final Map<TopicPartition, Task> tasks = new HashMap<>();
     private final Map<String, TopicDescription> topics;
-    private long nextBarrierNanos = System.nanoTime();
+    private long lastReadNanos = System.nanoTime();
 
     TopologyProcessor(
             Topology topology, MillraceClient client, Map<String, TopicDescription> topics, long stateBytesMax) {
@@ -45,20 +49,34 @@ final class TopologyProcessor implements Transactional.Processor {
 
     @Override
     public boolean prepare(Set<TopicPartition> assigned, BooleanSupplier isCancelled) {
+        tasks.keySet().retainAll(assigned); // A task without a position cannot commit, so it must not emit.
         assigned.forEach(partition -> taskOf(partition, isCancelled));
-        if (nextBarrierNanos - System.nanoTime() <= 0 && tasks.values().stream().anyMatch(Task::isWaitingForInputs)) {
-            Map<TopicPartition, PartitionProgress> group = new HashMap<>();
+        List<Task> dependent =
+                tasks.values().stream().filter(Task::needsGroupProgress).toList();
+        long intervalNanos =
+                dependent.stream().anyMatch(Task::isWaitingForInputs) ? BARRIER_INTERVAL_NANOS : IDLE_INTERVAL_NANOS;
+        if (!dependent.isEmpty() && System.nanoTime() - lastReadNanos >= intervalNanos) {
+            Map<TopicPartition, PartitionProgress> group = readGroupProgress();
+            dependent.forEach(task -> task.advanceBarriers(group));
+            lastReadNanos = System.nanoTime();
+        }
+        return tasks.values().stream().anyMatch(Task::hasClosedWindow);
+    }
+
+    /** Returns an empty map during an outage. The windows then stay open, and the tasks keep their state. */
+    private Map<TopicPartition, PartitionProgress> readGroupProgress() {
+        Map<TopicPartition, PartitionProgress> group = new HashMap<>();
+        try {
             client.admin()
                     .describeGroup(topology.applicationId)
                     .partitions()
                     .forEach(progress -> group.put(progress.partition(), progress));
-            assigned.stream()
-                    .map(partition -> taskOf(partition, isCancelled))
-                    .filter(Task::isWaitingForInputs)
-                    .forEach(task -> task.advanceBarriers(group));
-            nextBarrierNanos = System.nanoTime() + BARRIER_INTERVAL_NANOS;
+        } catch (MillraceException e) {
+            if (!e.isRetriable()) {
+                throw e;
+            }
         }
-        return tasks.values().stream().anyMatch(Task::hasClosedWindow);
+        return group;
     }
 
     private Task taskOf(TopicPartition partition, BooleanSupplier isCancelled) {

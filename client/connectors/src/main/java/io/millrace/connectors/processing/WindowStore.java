@@ -25,6 +25,9 @@ final class WindowStore {
     private static final Bytes PROGRESS_KEY = Bytes.wrap(new byte[1]);
     private static final int ENTRY_OVERHEAD_BYTES = 150;
 
+    /** After a backlog, many windows can close at once. Those beyond this go into later transactions. */
+    private static final int RESULTS_PER_FLUSH = 10_000;
+
     /** A key in a window. */
     record Slot(long startMillis, Bytes key) {}
 
@@ -65,6 +68,17 @@ final class WindowStore {
 
     long nextOffset() {
         return nextOffset;
+    }
+
+    WindowProgress progress() {
+        boolean willClose = !windows.isEmpty() && hasPassed(Long.MAX_VALUE, windows.firstKey());
+        return new WindowProgress(
+                highestTimeMillis, willClose ? windows.firstKey() + sizeMillis + graceMillis : WindowProgress.NEVER);
+    }
+
+    /** Records an event time that another partition has seen. */
+    void observe(long timeMillis) {
+        highestTimeMillis = Math.max(highestTimeMillis, timeMillis);
     }
 
     /** Records that an input has passed a time. */
@@ -123,22 +137,19 @@ final class WindowStore {
     /** Reports the changed aggregates, reports and removes the closed ones, and returns the changelog records. */
     List<Change> flush(long newNextOffset, BiConsumer<Slot, Bytes> onUpdate, BiConsumer<Slot, Bytes> onClose) {
         List<Change> changes = new ArrayList<>();
-        changed.forEach((slot, value) -> {
-            onUpdate.accept(slot, value);
-            if (!isClosed(slot.startMillis())) {
-                changes.add(new Change(encode(slot), value));
-            }
-        });
-        changed.clear();
-        while (hasClosedWindow()) {
+        changed.forEach(onUpdate);
+        while (hasClosedWindow() && changes.size() < RESULTS_PER_FLUSH) {
             var window = windows.pollFirstEntry();
             window.getValue().forEach((key, value) -> {
                 Slot slot = new Slot(window.getKey(), key);
                 sizeBytes -= sizeOf(key, value);
                 onClose.accept(slot, value);
+                changed.remove(slot);
                 changes.add(new Change(encode(slot), null));
             });
         }
+        changed.forEach((slot, value) -> changes.add(new Change(encode(slot), value)));
+        changed.clear();
         nextOffset = newNextOffset;
         ByteBuffer progress = ByteBuffer.allocate(5 * Long.BYTES)
                 .putLong(sizeMillis)

@@ -7,6 +7,7 @@ import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.internal.consumer.GroupMembership.TopicIdPartition;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryRules;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.StatusTranslator;
@@ -250,7 +251,7 @@ final class GroupRequests {
                 return CompletableFuture.completedFuture(true);
             }
             Optional<MillraceException> permanent =
-                    errors.stream().filter(error -> !error.isRetriable()).findFirst();
+                    errors.stream().filter(error -> !RetryRules.isOutage(error)).findFirst();
             if (permanent.isPresent() || timers.nanoTime() >= deadlineNanos) {
                 return CompletableFuture.failedFuture(permanent.orElse(errors.get(0)));
             }

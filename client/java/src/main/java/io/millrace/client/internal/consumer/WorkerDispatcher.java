@@ -32,7 +32,7 @@ final class WorkerDispatcher {
     private final Signal signal;
     private final Duration shutdownTimeout;
 
-    /** It stays true for a blocked handler that outlives {@link #run}. */
+    /** Marks the worker threads, including one that is still blocked after {@link #run} has returned. */
     @SuppressWarnings("ThreadLocalUsage") // A handler of one consumer may use another consumer.
     private final ThreadLocal<Boolean> isWorker = new ThreadLocal<>();
 
@@ -86,10 +86,11 @@ final class WorkerDispatcher {
                 dispatch(workers, isClosed, throwFailure);
             } finally {
                 awaitRunningHandlers(workers);
+                // Before the interrupt, so that a handler that swallows it can no longer commit its record.
+                partitions.rewindUnprocessed();
             }
             throwIfFailed(workers);
         } finally {
-            partitions.rewindUnprocessed();
             running = false;
         }
     }

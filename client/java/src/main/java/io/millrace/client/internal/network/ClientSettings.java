@@ -1,6 +1,5 @@
 package io.millrace.client.internal.network;
 
-import org.jspecify.annotations.Nullable;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.RetryPolicy;
@@ -9,6 +8,7 @@ import io.millrace.client.internal.util.Durations;
 import io.millrace.client.tracing.Tracing;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The settings collected by {@link MillraceClient.Builder}, which documents each of them. */
 public record ClientSettings(
@@ -20,7 +20,9 @@ public record ClientSettings(
         RetryPolicy retryPolicy,
         String rack,
         Transport transport,
-        Tracing tracing, String clientId, Duration shutdownTimeout) {
+        Tracing tracing,
+        String clientId,
+        Duration shutdownTimeout) {
     public ClientSettings {
         bootstrap = List.copyOf(bootstrap);
         if (bootstrap.isEmpty()) {
@@ -29,15 +31,17 @@ public record ClientSettings(
         timeout = Durations.bounded(timeout);
         attemptTimeout = Durations.bounded(attemptTimeout);
         shutdownTimeout = Durations.bounded(shutdownTimeout);
-requirePositive("shutdownTimeout", shutdownTimeout);
+        requirePositive("shutdownTimeout", shutdownTimeout);
         requirePositive("timeout", timeout);
         requirePositive("attemptTimeout", attemptTimeout);
     }
 
     /** Returns whether a caller that has waited this long for its first response must give up. */
-public boolean isFirstContactOverdue(Duration waited) { return firstContactTimeout != null && waited.compareTo(firstContactTimeout) >= 0; }
+    public boolean isFirstContactOverdue(Duration waited) {
+        return firstContactTimeout != null && waited.compareTo(firstContactTimeout) >= 0;
+    }
 
-private static void requirePositive(String name, Duration value) {
+    private static void requirePositive(String name, Duration value) {
         if (value.isNegative() || value.isZero()) {
             throw new IllegalArgumentException(name + " is " + value + ", but must be positive");
         }

@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
 public final class DefaultTransactionalProcessor implements TransactionalProcessor {
     private static final Logger LOG = LoggerFactory.getLogger(DefaultTransactionalProcessor.class);
 
-    /** The limit for failures that may never pass, such as a record that takes too long. Outages do not count. */
+    /** The maximum number of consecutive aborts, not counting those that an outage has caused. */
     private static final int CONSECUTIVE_FAILURES_MAX = 20;
 
     private static final Duration POLL_TIMEOUT = Duration.ofSeconds(1);
@@ -62,6 +62,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     private final ReentrantLock running = new ReentrantLock();
     private volatile @Nullable Thread runner;
     private int consecutiveFailures;
+    private int backoffs;
     private volatile boolean stopped;
 
     /**
@@ -172,12 +173,12 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     }
 
     private void transact(List<ConsumerRecord> records, TransactionStep step) {
+        // Repeats an abort that has failed. A step that reads its own earlier output would wait for that transaction.
+        producer.abortTransaction();
         Map<TopicPartition, Long> positions = new HashMap<>();
         consumer.assignment()
                 .forEach(partition -> consumer.position(partition).ifPresent(next -> positions.put(partition, next)));
-        // Output must be committed with its partition's offset even if that is unchanged, because the coordinator
-        // checks
-        // the ownership of a partition only when its offset is committed.
+        // Commit unchanged offsets too. The coordinator checks who owns a partition only when its offset is committed.
         if (step.prepare(positions.keySet())) {
             committed.clear();
         }
@@ -203,6 +204,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
             resolveCommit(e);
         }
         consecutiveFailures = 0;
+        backoffs = 0;
         Map<TopicPartition, OffsetAndMetadata> offsets = uncommitted(positions, step);
         committed.putAll(offsets);
         step.onCommitted(consumed.get(), offsets);
@@ -252,7 +254,9 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         } catch (RuntimeException e) {
             // A handler that joins a send's future throws a CompletionException.
             MillraceException failure = Futures.unwrap(e);
-            boolean commitInDoubt = e instanceof MillraceException && failure.errorCode() == ErrorCode.OUTCOME_UNKNOWN;
+            boolean commitInDoubt = e instanceof MillraceException
+                    && failure.errorCode() == ErrorCode.OUTCOME_UNKNOWN
+                    && failure.metadata().containsKey("transactional_id");
             if (commitInDoubt
                     || !(isOutage(failure)
                             || (isTransient(failure) && ++consecutiveFailures < CONSECUTIVE_FAILURES_MAX))) {
@@ -263,14 +267,18 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         }
     }
 
-    private static boolean isOutage(MillraceException failure) {
+    /** A missing input counts as an outage. If it was deleted, the group is about to revoke its partitions. */
+    private boolean isOutage(MillraceException failure) {
         return failure.errorCode() == ErrorCode.TRANSACTION_ABORTABLE
                         && failure.getCause() instanceof MillraceException cause
                 ? isOutage(cause)
-                : RetryRules.isOutage(failure) || failure.errorCode() == ErrorCode.BUFFER_FULL;
+                : RetryRules.isOutage(failure)
+                        || failure.errorCode() == ErrorCode.BUFFER_FULL
+                        || (failure.errorCode() == ErrorCode.UNKNOWN_TOPIC
+                                && topics.contains(failure.metadata().getOrDefault("topic", "")));
     }
 
-    private boolean isTransient(MillraceException failure) {
+    private static boolean isTransient(MillraceException failure) {
         return switch (failure.errorCode()) {
             case TRANSACTION_ABORTABLE ->
                 failure.getCause() instanceof MillraceException cause
@@ -281,17 +289,17 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
                     UNKNOWN_MEMBER,
                     FENCED_MEMBER_EPOCH,
                     PARTITION_NOT_OWNED,
+                    OFFSET_BEYOND_LOG_END,
                     UNKNOWN_PRODUCER,
                     OUT_OF_ORDER_SEQUENCE -> true;
-            // An input was deleted, and the group is about to revoke its partitions.
-            case UNKNOWN_TOPIC -> topics.contains(failure.metadata().getOrDefault("topic", ""));
+
             default -> false;
         };
     }
 
     private void backOff() {
         CompletableFuture<Boolean> elapsed = new CompletableFuture<>();
-        timers.schedule(settings.retryPolicy().backoff(consecutiveFailures + 1, random), () -> elapsed.complete(true));
+        timers.schedule(settings.retryPolicy().backoff(++backoffs, random), () -> elapsed.complete(true));
         Futures.await(elapsed);
     }
 

@@ -11,7 +11,8 @@ import java.util.Set;
 
 /**
  * The work that {@link DefaultTransactionalProcessor} runs in transactions: an application's handler, or a flow of the
- * Akka Streams connectors. All methods are called on the processor's thread.
+ * Akka Streams connectors. All methods are called on the processor's thread, except that closing calls
+ * {@link #release} on its caller's thread.
  */
 @FunctionalInterface
 public interface TransactionStep {
