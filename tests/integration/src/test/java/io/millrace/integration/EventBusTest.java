@@ -63,6 +63,8 @@ class EventBusTest {
 
     record Paid(String order, Instant at) implements OrderEvent {}
 
+    record Packed(String order, int step) {}
+
     private static final Paid PAID = new Paid("a", Instant.parse("2020-01-02T03:04:05Z"));
     private static final String PAID_JSON = "{\"order\":\"a\",\"at\":\"2020-01-02T03:04:05Z\"}";
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -311,6 +313,20 @@ class EventBusTest {
         bus.close();
         assertThatThrownBy(() -> bus.subscribe(name, Paid.class, handled::add).join())
                 .hasMessageContaining("closed");
+    }
+
+    @Test
+    void deduplicationDistinguishesEventTypesWithTheSameData() {
+        String topic = name + "-deduplicated";
+        client.admin().createTopic(topic, 1, 1, Map.of("deduplication.window.ms", "600000"));
+        try (EventBus bus = EventBus.builder(client, name)
+                .route(Placed.class, topic, Placed::order)
+                .route(Packed.class, topic, Packed::order)
+                .build()) {
+            assertThat(bus.publish(new Placed("o", 1)).offset()).isZero();
+            assertThat(bus.publish(new Packed("o", 1)).offset()).isOne();
+            assertThat(bus.publish(new Placed("o", 1)).offset()).isZero();
+        }
     }
 
     private EventBus.Builder builder() {

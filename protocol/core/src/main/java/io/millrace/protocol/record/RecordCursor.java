@@ -3,6 +3,7 @@ package io.millrace.protocol.record;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.CorruptRecordBatchException.Reason;
 import java.io.ByteArrayOutputStream;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -198,6 +199,25 @@ public final class RecordCursor {
         }
         at = resume;
         return List.of(headers);
+    }
+
+    /** Returns the value of the last header with this key, or null. It does not decode the other headers. */
+    public @Nullable Bytes lastHeader(Bytes key) {
+        int from = key.unsafeOffset();
+        int foundAt = 0;
+        int foundSize = -1;
+        at = headersAt; // The last header ends where the record ends.
+        for (int i = 0; i < headerCount; i++) {
+            int nameAt = skip(readVarint(sectionEnd));
+            boolean matches = Arrays.equals(array, nameAt, at, key.unsafeArray(), from, from + key.size());
+            int size = readVarint(sectionEnd);
+            if (matches) {
+                foundAt = at;
+                foundSize = size;
+            }
+            skip(size);
+        }
+        return slice(foundAt, foundSize);
     }
 
     /** Returns the current record, backed by slices of the batch. */

@@ -21,9 +21,13 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * key size, 4 bytes, big endian (-1 if null) │ key │ value size, 4 bytes (-1 if null) │ value
  * </pre>
+ *
+ * <p>If the record is a CloudEvent, the size and the value of its last {@code ce_type} header follow, because events of
+ * different types can have the same data. Followers read hashes from the log, so replicas of all releases agree.
  */
 public final class ContentHashes {
     private static final int BYTES = 2 * Long.BYTES;
+    private static final Bytes TYPE_HEADER = Bytes.utf8("ce_type");
 
     private ContentHashes() {}
 
@@ -40,6 +44,10 @@ public final class ContentHashes {
             for (RecordCursor record = batch.cursor(decompressedBytesMax); record.next(); ) {
                 update(sha256, record.key());
                 update(sha256, record.value());
+                Bytes type = record.lastHeader(TYPE_HEADER);
+                if (type != null) {
+                    update(sha256, type);
+                }
                 hashes.write(sha256.digest(), 0, BYTES);
             }
         }
