@@ -80,7 +80,10 @@ public final class QueueLoad implements AutoCloseable {
         client.admin().createTopic(JOBS, PARTITIONS, replicationFactor);
         client.admin().createTopic(ROUTED, PARTITIONS, replicationFactor);
         client.admin().createTopic(DELAYED, 1, replicationFactor);
-        client.queueAdmin().alterGroup(NAME, Map.of("ordering", "key", "lease.ms", "3000", "retry.backoff.ms", "50"));
+        client.queueAdmin()
+                .alterGroup(
+                        NAME,
+                        Map.of("ordering", "key", "lease.ms", "3000", "retry.backoff.ms", "50", "max.retries", "3"));
         client.routes().create(NAME, JOBS, ROUTED, "json % 2 == 0");
     }
 

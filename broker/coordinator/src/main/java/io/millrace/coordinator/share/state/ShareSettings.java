@@ -176,7 +176,7 @@ public record ShareSettings(
             "max.retries",
             "share.delivery.count.limit",
             wholeNumbers(0, 1_000_000),
-            "3",
+            "15",
             "The number of deliveries after the first. Kafka's config also counts the first.");
     private static final Setting<Boolean> ISOLATED = define(
             "last.retry.isolated",
@@ -191,7 +191,7 @@ public record ShareSettings(
             "1000",
             "The delay before the first retry. It doubles with each retry.");
     private static final Setting<Long> BACKOFF_MAX =
-            define("retry.backoff.max.ms", null, wholeNumbers(0, DAY_MILLIS), "30000", "The longest backoff.");
+            define("retry.backoff.max.ms", null, wholeNumbers(0, DAY_MILLIS), "60000", "The longest backoff.");
     private static final Setting<Long> TTL = define(
             "ttl.ms",
             null,
@@ -224,12 +224,20 @@ public record ShareSettings(
             KEY_LEASES_MAX.name());
 
     private static final Map<String, String> KAFKA_DEFAULTS = Map.of(
-            START.name(), "latest",
-            ISOLATION.name(), "read_uncommitted",
-            DEAD_LETTERS.name(), "false",
-            LEASES_MAX.name(), "2000",
-            RETRIES.name(), "4",
-            BACKOFF.name(), "0");
+            START.name(),
+            "latest",
+            ISOLATION.name(),
+            "read_uncommitted",
+            DEAD_LETTERS.name(),
+            "false",
+            LEASES_MAX.name(),
+            "2000",
+            RETRIES.name(),
+            "4",
+            BACKOFF.name(),
+            "0",
+            BACKOFF_MAX.name(),
+            "30000");
 
     public static final ShareSettings DEFAULT = of(Map.of());
 

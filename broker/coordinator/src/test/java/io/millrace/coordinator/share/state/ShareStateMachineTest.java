@@ -212,9 +212,22 @@ class ShareStateMachineTest {
     }
 
     @Test
-    void retriesBackOffAcrossFailoversAndEndInOneDeadLetter() {
+    void defaultRetriesOutlastAnOutageOfTenMinutes() {
         produce(1, 1);
         join(Map.of());
+        for (int second = 0; second < 600; second++) {
+            acquire("a", 1).forEach(offset -> settle("a", Action.RELEASE, offset));
+            advance(1_000);
+        }
+        assertThat(deadLetters).isEmpty();
+        advance(60_000);
+        assertThat(acquire("a", 1)).containsExactly(0L);
+    }
+
+    @Test
+    void retriesBackOffAcrossFailoversAndEndInOneDeadLetter() {
+        produce(1, 1);
+        join(Map.of("max.retries", "3"));
         for (long backoff : List.of(1_000, 2_000, 4_000)) {
             assertThat(acquire("a", 1)).containsExactly(0L);
             settle("a", Action.RELEASE, 0);
@@ -229,7 +242,7 @@ class ShareStateMachineTest {
                 .extracting(ShareEffect.FailedMessage::retryCount)
                 .containsExactly(3);
         assertThat(progress()).isEqualTo(finishedAt(1, 1, 0));
-        assertThat(ShareSettings.DEFAULT.backoffAfter(1_000)).isEqualTo(30_000);
+        assertThat(ShareSettings.DEFAULT.backoffAfter(1_000)).isEqualTo(60_000);
     }
 
     @ParameterizedTest

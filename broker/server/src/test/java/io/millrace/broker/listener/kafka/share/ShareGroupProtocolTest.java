@@ -195,7 +195,7 @@ class ShareGroupProtocolTest {
         assertThat(admin.describeConfigs(List.of(resource)).all().get().values())
                 .flatExtracting(configs -> configs.entries())
                 .extracting(entry -> entry.name() + "=" + entry.value())
-                .contains("share.delivery.count.limit=4", "share.isolation.level=read_committed");
+                .contains("share.delivery.count.limit=16", "share.isolation.level=read_committed");
     }
 
     @Test
