@@ -108,6 +108,9 @@ class ExtremeRecordsTest {
                 pending.add(schedule("delayed", record, Duration.ofDays(1)));
                 halves.prepare(toSend("undecided", record));
             }
+            Await.until(
+                    "the half messages are dead letters",
+                    () -> source.scheduler().list("undecided", 1).isEmpty());
         }
         assertSame("route", read(source, "routed", count), records);
         assertContent("scheduler", read(source, "delayed", count), 0, records);

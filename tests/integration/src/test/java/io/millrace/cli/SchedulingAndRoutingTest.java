@@ -11,6 +11,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.client.scheduler.HalfMessageProducer.Decision;
 import io.millrace.client.scheduler.ScheduleReceipt;
 import io.millrace.client.scheduler.ScheduledMessage;
@@ -18,6 +19,7 @@ import io.millrace.client.scheduler.ScheduledMessage.State;
 import io.millrace.client.scheduler.Scheduler;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -30,7 +32,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -45,6 +53,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class SchedulingAndRoutingTest {
     private static final Duration DAY = Duration.ofDays(1);
+    private static final Duration SHORT_INTERVAL = Duration.ofMillis(100);
 
     private static EmbeddedCluster cluster;
     private static MillraceClient client;
@@ -187,6 +196,107 @@ class SchedulingAndRoutingTest {
             assertThat(checked)
                     .hasSizeGreaterThan(1)
                     .containsOnly(record("checked", "a").withPartition(0));
+        }
+    }
+
+    @Test
+    void slowCheckersShareABacklogAndDeliverAllOfIt() {
+        createTopics("backlog");
+        Set<Integer> working = ConcurrentHashMap.newKeySet();
+        CountDownLatch prepared = new CountDownLatch(1);
+        IntFunction<HalfMessageProducer> open =
+                instance -> scheduler.halfMessageProducer("backlog", "g", SHORT_INTERVAL, (id, record) -> {
+                    prepared.await();
+                    working.add(instance);
+                    Thread.sleep(50);
+                    return Decision.COMMIT;
+                });
+        try (var first = open.apply(1);
+                var second = open.apply(2)) {
+            List<String> ids = IntStream.range(0, 100)
+                    .mapToObj(i -> (i % 2 == 0 ? first : second).prepare(record("backlog", "m" + i)))
+                    .toList();
+            prepared.countDown();
+
+            Await.until(
+                    "all messages are finished",
+                    () -> scheduler.list("backlog", 1).isEmpty());
+            assertThat(ids).map(id -> scheduler.describe(id, false).state()).containsOnly(State.DELIVERED);
+            assertThat(working).hasSize(2);
+        }
+    }
+
+    @Test
+    void closeFinishesTheRunningCheckAndUsesUpNoOthers() throws InterruptedException {
+        createTopics("closing");
+        List<String> checked = new CopyOnWriteArrayList<>();
+        List<String> ids;
+        try (var producer = scheduler.halfMessageProducer("closing", "g", SHORT_INTERVAL, (id, record) -> {
+            checked.add(id);
+            Thread.sleep(1_000);
+            return Decision.COMMIT;
+        })) {
+            ids = IntStream.range(0, 10)
+                    .mapToObj(i -> producer.prepare(record("closing", "m")))
+                    .toList();
+            Await.until("a check runs", () -> !checked.isEmpty());
+        }
+        Thread.sleep(3 * SHORT_INTERVAL.toMillis());
+
+        for (String id : ids) {
+            ScheduledMessage message = scheduler.describe(id, false);
+            assertThat(message.checks()).isEqualTo(checked.contains(id) ? 1 : 0);
+            assertThat(message.state() != State.PREPARED).isEqualTo(checked.contains(id));
+        }
+    }
+
+    @Test
+    void closeInterruptsABlockedCheckerAndIgnoresItsDecision() throws InterruptedException {
+        createTopics("blocked");
+        Semaphore started = new Semaphore(0);
+        Semaphore interrupted = new Semaphore(0);
+        HalfMessageProducer.Checker checker = (id, record) -> {
+            started.release();
+            try {
+                Thread.sleep(10_000);
+            } catch (InterruptedException e) {
+                interrupted.release();
+            }
+            return Decision.ROLLBACK;
+        };
+        String id;
+        try (MillraceClient impatient = MillraceClient.builder()
+                .bootstrap(cluster.bootstrap())
+                .shutdownTimeout(SHORT_INTERVAL)
+                .build()) {
+            try (var producer = impatient.scheduler().halfMessageProducer("blocked", "g", SHORT_INTERVAL, checker)) {
+                id = producer.prepare(record("blocked", "a"));
+                started.acquire();
+            }
+            assertThat(interrupted.tryAcquire(5, TimeUnit.SECONDS)).isTrue();
+            // Only the client closes this producer.
+            impatient.scheduler().halfMessageProducer("blocked", "g", SHORT_INTERVAL, checker);
+            started.acquire();
+        }
+        assertThat(interrupted.tryAcquire(5, TimeUnit.SECONDS)).isTrue();
+        assertThat(scheduler.describe(id, false).state()).isEqualTo(State.PREPARED);
+    }
+
+    @Test
+    void checksContinueAfterAnOutageAndInARecreatedTopic() {
+        createTopics("recreated");
+        cluster.stopBroker(1);
+        try (var producer =
+                scheduler.halfMessageProducer("recreated", "g", SHORT_INTERVAL, (id, record) -> Decision.COMMIT)) {
+            cluster.startBroker(1);
+            for (String value : List.of("a", "b")) {
+                String id = producer.prepare(record("recreated", value));
+                Await.until(
+                        "the message is delivered",
+                        () -> scheduler.describe(id, false).state() == State.DELIVERED);
+                client.admin().deleteTopic("recreated");
+                createTopics("recreated");
+            }
         }
     }
 

@@ -133,6 +133,20 @@ class TracingTest {
     }
 
     @Test
+    void traceCoversTheCheckOfAHalfMessage() throws Exception {
+        ProducerRecord refund = recordInNewTopic("refunds");
+        try (var half = client.scheduler()
+                .halfMessageProducer(
+                        "refunds",
+                        "shop",
+                        Duration.ofMillis(100),
+                        (id, record) -> HalfMessageProducer.Decision.ROLLBACK)) {
+            half.prepare(refund);
+            child(root("prepare refunds"), "process refunds");
+        }
+    }
+
+    @Test
     void traceCoversAHalfMessageAndATransaction() throws Exception {
         ProducerRecord payment = recordInNewTopic("payments");
         ProducerRecord entry = recordInNewTopic("ledger");

@@ -166,7 +166,11 @@ public final class SchedulerClient {
             long waitMillis,
             long deadlineMillis) {
         int partition = CoordinatorClient.partitionOf(topic.name(), index);
-        boolean writes = command.hasStore() || command.hasSkipIds() || command.hasCancel() || command.hasCommit();
+        boolean writes = command.hasStore()
+                || command.hasSkipIds()
+                || command.hasCancel()
+                || command.hasCommit()
+                || command.hasTakeChecks();
         var fence = CommonMessages.fence(roleVersion);
         CommandKind kind = writes ? CommandKind.IDEMPOTENT_WRITE : CommandKind.READ;
         return coordinators

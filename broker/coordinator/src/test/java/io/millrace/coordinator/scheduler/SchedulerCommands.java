@@ -17,6 +17,14 @@ final class SchedulerCommands {
         return SchedulerCommand.newBuilder().setTopicId(topicId);
     }
 
+    /** @param undecided the numbers of the checks to report, by message id */
+    static SchedulerCommand take(long topicId, int messagesMax, Map<Long, Integer> undecided) {
+        var options = SchedulerCommand.CheckOptions.newBuilder()
+                .setMaxMessages(messagesMax)
+                .putAllUndecided(undecided);
+        return on(topicId).setTakeChecks("g").setCheckOptions(options).build();
+    }
+
     static Half half(int checkIntervalMillis) {
         return Half.newBuilder()
                 .setProducerGroup("g")

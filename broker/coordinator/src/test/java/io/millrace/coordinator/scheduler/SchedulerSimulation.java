@@ -3,6 +3,7 @@ package io.millrace.coordinator.scheduler;
 import static io.millrace.coordinator.scheduler.SchedulerCommands.half;
 import static io.millrace.coordinator.scheduler.SchedulerCommands.load;
 import static io.millrace.coordinator.scheduler.SchedulerCommands.on;
+import static io.millrace.coordinator.scheduler.SchedulerCommands.take;
 import static io.millrace.coordinator.scheduler.state.IndexEntries.needsDeadLetter;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -23,6 +24,7 @@ import io.millrace.coordinator.simulation.SimulatedNetwork;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +38,8 @@ import java.util.stream.Collectors;
 
 /**
  * A scheduler with virtual time, slow commits, failovers, interrupted checkpoints and late effects of deposed
- * coordinators. Each message's payload is a unique token.
+ * coordinators. Each message's payload is a unique token. Checkers start late, can be slower than the check interval,
+ * and never know the outcome.
  */
 final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.Observer {
     /** A planted bug, with the violation that must reveal it. */
@@ -49,6 +52,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         FORGET_CANCELLATION("cancelled"),
         TRUNCATE_TOO_FAR("lost"),
         WRITE_WITHOUT_MOVED_PAYLOADS("lost"),
+        REPORT_A_RUNNING_CHECK("unchecked"),
         REVERSE_BATCH("order");
 
         final String violation;
@@ -78,6 +82,11 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
     private final Map<String, Long> lastWrites = new HashMap<>();
     private final Map<String, Long> lastIds = new HashMap<>();
     private final List<Sent> sent = new ArrayList<>();
+
+    /** The numbers of the checks that a checker has finished, by message id. */
+    private final Map<Long, Set<Integer>> endedChecks = new HashMap<>();
+
+    private int pollMillisMax = 200;
     private long sequence;
     private long payloadEnd;
     int copies;
@@ -120,12 +129,18 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
 
     void run() {
         coordinator.start(List.of(), 800);
-        network.faultEvery(60, this::submit);
+        network.faultEvery(60, () -> submit(random.nextInt(4) == 0));
+        for (long topicId : List.of(1L, 1L, 2L, 2L)) {
+            network.within(3_000, () -> poll(topicId, Map.of()));
+        }
         network.runFor(8_000);
         network.heal();
         network.runFor(9_000);
+        // A last check whose response was lost is repeated after 5 minutes.
+        pollMillisMax = 10_000;
+        network.runFor(320_000);
         // One more request makes the coordinator aware of the payloads of lost requests.
-        submit();
+        submit(false);
         network.runFor(4_000);
         sent.forEach(SchedulerSimulation::verify);
         assertThat(coordinator.inspect(SchedulerCommands.GET_LOAD)).isEqualTo(load(0, Map.of()));
@@ -147,10 +162,31 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
 
     // Clients.
 
-    private void submit() {
+    private void poll(long topicId, Map<Long, Integer> undecided) {
+        call(take(topicId, 1, undecided), () -> poll(topicId, undecided), reply -> {
+            if (reply.getFound().getEntriesCount() == 0) {
+                network.within(pollMillisMax, () -> poll(topicId, Map.of()));
+            } else {
+                check(reply.getFound().getEntries(0));
+            }
+        });
+    }
+
+    private void check(IndexEntry entry) {
+        Map<Long, Integer> report = Map.of(entry.getId(), entry.getChecks());
+        if (bug == Bug.REPORT_A_RUNNING_CHECK) {
+            call(take(entry.getTopicId(), 0, report), () -> {}, reply -> {});
+        }
+        network.within(random.nextInt(8) == 0 ? 1_500 : 20, () -> {
+            endedChecks.computeIfAbsent(entry.getId(), id -> new HashSet<>()).add(entry.getChecks());
+            poll(entry.getTopicId(), report);
+        });
+    }
+
+    private void submit(boolean half) {
         Sent message = new Sent();
         message.topicId = 1L + random.nextInt(2);
-        message.half = random.nextInt(4) == 0;
+        message.half = half;
         boolean relative = message.half || random.nextBoolean();
         long delay = message.half ? 200 : random.nextInt(sometimes(10) ? 8_000 : 800);
         message.earliestMillis = relative ? now() + delay : (now() + delay) / 500 * 500;
@@ -268,6 +304,12 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
             Sent message = sent.get(token);
             assertThat(message.written).as("duplicate").isEmpty();
             message.written = Optional.of(entry.getStatus());
+            if (entry.getStatus() == MessageStatus.UNDECIDED) {
+                assertThat(entry.getChecks())
+                        .as("unchecked")
+                        .isGreaterThanOrEqualTo(SchedulerStateMachine.CHECKS_MAX)
+                        .isIn(endedChecks.getOrDefault(entry.getId(), Set.of()));
+            }
             if (message.half) {
                 assertThat(message.commitSent || needsDeadLetter(entry))
                         .as("not committed")

@@ -3,6 +3,7 @@ package io.millrace.coordinator.scheduler;
 import static io.millrace.coordinator.scheduler.SchedulerCommands.half;
 import static io.millrace.coordinator.scheduler.SchedulerCommands.load;
 import static io.millrace.coordinator.scheduler.SchedulerCommands.on;
+import static io.millrace.coordinator.scheduler.SchedulerCommands.take;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -156,7 +157,7 @@ class SchedulerStateMachineTest implements SchedulerClock {
             assertThat(machine.handle(on(TOPIC).setAwaitChecks(await).build(), now)
                             .deferral())
                     .isPresent();
-            // A long outage uses up only one check.
+
             assertThat(advance(5_000).completions())
                     .extracting(StateChange.Completion::waitKey)
                     .containsExactly(waitKey);
@@ -164,8 +165,58 @@ class SchedulerStateMachineTest implements SchedulerClock {
             assertThat(status(on(TOPIC).setTakeChecks("g").build())).containsExactly(MessageStatus.PREPARED);
             assertThat(status(on(TOPIC).setTakeChecks("g").build())).isEmpty();
         }
-        advance(100);
+        handle(take(TOPIC, 0, Map.of(1L, 5)));
         assertThat(status(on(TOPIC).setCommit(1).build())).containsExactly(MessageStatus.UNDECIDED);
+    }
+
+    @Test
+    void onlyTheEndOfTheLatestCheckCausesADeadLetter() {
+        handle(request(0, 100, HALF, 0));
+        for (int check = 1; check <= 8; check++) {
+            advance(3_600_000);
+            assertThat(takeOne()).map(IndexEntry::getChecks).containsExactly(check);
+            handle(take(TOPIC, 0, Map.of(1L, check - 1)));
+            handle(take(TOPIC, 0, Map.of(1L, check)).toBuilder()
+                    .setTakeChecks("other")
+                    .build());
+        }
+        assertThat(status(on(TOPIC).setCommit(1).build())).containsExactly(MessageStatus.DELIVERING);
+    }
+
+    @Test
+    void checksWithTheDefaultIntervalOutlastAnOutageOfSevenMinutes() {
+        handle(request(0, 30_000, Optional.of(half(30_000)), 0));
+        List<Integer> seconds = new ArrayList<>();
+        for (int second = 1; second < 1_000; second++) {
+            advance(1_000);
+            for (IndexEntry entry : takeOne()) {
+                seconds.add(second);
+                handle(take(TOPIC, 0, Map.of(1L, entry.getChecks())));
+            }
+        }
+        assertThat(seconds).containsExactly(30, 60, 120, 240, 480);
+    }
+
+    @Test
+    void pollTakesTheLongestDueCheck() {
+        IntStream.range(0, 3).forEach(i -> handle(request(0, 100, HALF, 0)));
+        for (long id : List.of(1L, 2L, 3L, 1L)) {
+            advance(1_000);
+            assertThat(takeOne()).map(IndexEntry::getId).containsExactly(id);
+        }
+    }
+
+    private List<IndexEntry> takeOne() {
+        return handle(take(TOPIC, 1, Map.of())).getFound().getEntriesList();
+    }
+
+    @Test
+    void halfMessageWithoutACheckerStaysPreparedAndWritesNothing() {
+        handle(request(0, 100, HALF, 0));
+        for (int i = 0; i < 10; i++) {
+            assertThat(advance(3_600_000).records()).isEmpty();
+        }
+        assertThat(status(on(TOPIC).setCommit(1).build())).containsExactly(MessageStatus.DELIVERING);
     }
 
     @Test

@@ -67,7 +67,7 @@ public final class SchedulerApi {
     private static final int PAGE_SIZE_DEFAULT = 100;
     private static final int PAGE_SIZE_MAX = 1_000;
 
-    /** Long enough to start the producers before five unanswered checks make a half message a dead letter. */
+    /** A backup does not have the original interval. This one leaves time to restore the checker's database. */
     private static final int RESTORED_CHECK_INTERVAL_MILLIS = 5 * 60_000;
 
     /** Leaves enough ids below the limit of 18 digits. */
@@ -229,13 +229,19 @@ public final class SchedulerApi {
         TopicMetadata topic = authorizedProducer(caller, request.getTopic(), group);
         long waitMillis =
                 Math.min(Integer.toUnsignedLong(request.getMaxWaitMillis()), SchedulerStateMachine.WAIT_MILLIS_MAX);
-        return schedulers
-                .awaitChecks(topic, group, access.owner(caller), waitMillis, timeouts.timeoutMillis(caller, waitMillis))
-                .thenCompose(ended -> account.isClosed()
+        SchedulerCommand.CheckOptions options = checkOptions(request);
+        boolean onlyWaits = options.getMaxMessages() == 0 && options.getUndecidedCount() == 0;
+        CompletionStage<?> waited = waitMillis == 0
+                ? CompletableFuture.completedFuture(group)
+                : schedulers.awaitChecks(
+                        topic, group, access.owner(caller), waitMillis, timeouts.timeoutMillis(caller, waitMillis));
+        return waited.thenCompose(ended -> onlyWaits || account.isClosed()
                         ? CompletableFuture.completedFuture(Found.getDefaultInstance())
                         : schedulers.find(
                                 topic,
-                                SchedulerCommand.newBuilder().setTakeChecks(group),
+                                SchedulerCommand.newBuilder()
+                                        .setTakeChecks(group)
+                                        .setCheckOptions(options),
                                 access.owner(caller),
                                 timeouts.timeoutMillis(caller)))
                 .thenCompose(found -> {
@@ -247,6 +253,20 @@ public final class SchedulerApi {
                                 .filter(ScheduledMessage::hasRecord)
                                 .toList())
                         .build());
+    }
+
+    private static SchedulerCommand.CheckOptions checkOptions(PollMessageChecksRequest request) {
+        int limit = SchedulerStateMachine.CHECKS_PER_POLL_MAX;
+        long requested = request.hasMaxMessages() ? Integer.toUnsignedLong(request.getMaxMessages()) : limit;
+        var options = SchedulerCommand.CheckOptions.newBuilder().setMaxMessages((int) Math.min(requested, limit));
+        ScheduleValidator.checkRange("the number of undecided checks", request.getUndecidedCount(), 0, limit);
+        for (var check : request.getUndecidedList()) {
+            ScheduledId id = ScheduledId.parse("undecided", check.getId());
+            GroupRequestValidator.check(
+                    id.topic().equals(request.getTopic()), "undecided", "must name messages of the polled topic");
+            options.putUndecided(id.number(), check.getChecks());
+        }
+        return options.build();
     }
 
     /**

@@ -7,7 +7,7 @@ import io.millrace.client.producer.ProducerRecord;
  * A producer of messages that are published only if a local transaction commits, like RocketMQ's transactional
  * messages. Prepare the message, run the transaction, and then commit or roll back the message. If that decision does
  * not arrive, the broker asks the {@link Checker} of any producer with the same topic and group. After five checks
- * without a decision, the message goes to {@code <topic>.dlq}.
+ * without a decision, the message goes to {@code <topic>.dlq}. While no producer is open, it stays prepared.
  *
  * <p>Thread-safe. The methods block, and throw a {@link MillraceException} if their request fails.
  */
@@ -62,7 +62,10 @@ public interface HalfMessageProducer extends AutoCloseable {
      */
     boolean rollback(String id);
 
-    /** Stops responding to checks, and waits for a running check. Undecided messages stay prepared. */
+    /**
+     * Stops responding to checks. It waits for a running check for at most the client's {@code shutdownTimeout}, and
+     * then interrupts the checker and ignores its decision. Undecided messages stay prepared.
+     */
     @Override
     void close();
 }

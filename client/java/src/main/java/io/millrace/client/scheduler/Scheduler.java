@@ -109,7 +109,8 @@ public interface Scheduler {
      *
      * @param topic the topic's name
      * @param group the name of all producers that can look up each other's local transactions
-     * @param checkInterval the time until the first check of an undecided message, and between checks
+     * @param checkInterval the time until the first check of an undecided message, and between the first two; it
+     *     then doubles with each check
      * @param checker looks up the outcome of a local transaction
      * @return a producer, which responds to checks until it or the client is closed
      * @throws IllegalArgumentException unless the interval is from 100 ms to 24 hours

@@ -43,7 +43,7 @@ public interface Tracing {
      *
      * @param group the consumer group or share group, or an empty string
      * @param records the records that are processed together; a single record becomes the span's parent
-     * @param deliveryCount the delivery count of a queue message, otherwise 0
+     * @param deliveryCount the delivery count of a queue message, the number of a half message's check, or 0
      * @return the span, which the same thread must close
      */
     default Processing startProcess(String group, List<ConsumerRecord> records, int deliveryCount) {

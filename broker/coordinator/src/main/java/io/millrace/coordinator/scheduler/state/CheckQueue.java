@@ -11,11 +11,11 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * The undecided half messages, their open checks, and the producers that wait for checks. Taking a check is not
- * durable, so a new coordinator offers the current check again. Not thread-safe.
+ * The undecided half messages, and the producers that wait for checks. A message whose time has come is <i>open</i>
+ * until a poll takes it. That follows from the entry and the time, so it needs no record. Not thread-safe.
  */
 final class CheckQueue {
-    private static final int CHECKS_PER_POLL = 16;
+
     private static final int WAITERS_MAX = 10_000;
 
     /** A producer group of one topic. */
@@ -33,46 +33,45 @@ final class CheckQueue {
 
     private record Waiter(Producers producers, String waitKey, long untilMillis) {}
 
-    /** Invariant: exactly the PREPARED entries, by the time of their next check. */
-    private final NavigableSet<IndexEntry> prepared = new TreeSet<>(IndexEntries.BY_TIME);
+    /** The PREPARED entries that are not open, by the time of their next check. */
+    private final NavigableSet<IndexEntry> scheduled = new TreeSet<>(IndexEntries.BY_TIME);
 
-    /** The checks that no producer has taken. Invariant: each set is a non-empty subset of {@link #prepared}. */
+    /** The other PREPARED entries, the longest due first. Invariant: no set is empty. */
     private final Map<Producers, NavigableSet<IndexEntry>> open = new HashMap<>();
 
     /** Oldest first. A wait may have ended already, in which case the runtime drops its completion. */
     private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
 
     void add(IndexEntry entry) {
-        prepared.add(entry);
-        if (entry.getChecks() > 0) {
+        scheduled.add(entry);
+    }
+
+    /** Opens up to {@code countMax} of the checks that are due. */
+    void openDue(long clusterMillis, int countMax) {
+        for (int i = 0; i < countMax && nextMillis() <= clusterMillis; i++) {
+            IndexEntry entry = scheduled.first();
+            scheduled.remove(entry);
             open.computeIfAbsent(Producers.of(entry), key -> new TreeSet<>(IndexEntries.BY_TIME))
                     .add(entry);
         }
     }
 
     void remove(IndexEntry entry) {
-        prepared.remove(entry);
+        scheduled.remove(entry);
         close(entry);
     }
 
-    /** Returns the cluster time of the next check, or {@code Long.MAX_VALUE}. */
+    /** Returns the cluster time at which the next check opens, or {@code Long.MAX_VALUE}. */
     long nextMillis() {
-        return prepared.isEmpty() ? Long.MAX_VALUE : prepared.first().getDueMillis();
-    }
-
-    IndexEntry next() {
-        return prepared.first();
+        return scheduled.isEmpty() ? Long.MAX_VALUE : scheduled.first().getDueMillis();
     }
 
     boolean hasChecks(Producers producers) {
         return open.containsKey(producers);
     }
 
-    List<IndexEntry> take(Producers producers) {
-        List<IndexEntry> taken = Batches.prefix(
-                open.getOrDefault(producers, Collections.emptyNavigableSet()), CHECKS_PER_POLL, entry -> true);
-        taken.forEach(this::close);
-        return taken;
+    List<IndexEntry> longestDue(Producers producers, int countMax) {
+        return Batches.prefix(open.getOrDefault(producers, Collections.emptyNavigableSet()), countMax, entry -> true);
     }
 
     /** Adds a waiter. At the limit, the oldest one is dropped, and finds its checks when its wait ends. */

@@ -56,6 +56,7 @@ public final class SchedulerStateMachine
     public static final long DELAY_MILLIS_MAX = 366L * 24 * 60 * 60 * 1_000;
     public static final long WAIT_MILLIS_MAX = 10_000;
     public static final int CHECKS_MAX = 5;
+    public static final int CHECKS_PER_POLL_MAX = 16;
     public static final String CAPACITY = "scheduled_messages";
 
     private static final int REPORTED_ACCOUNTS_MAX = 100;
@@ -68,6 +69,12 @@ public final class SchedulerStateMachine
 
     /** The longest sleep while messages wait, because the cluster time can jump. */
     private static final long SLEEP_MILLIS_MAX = 1_000;
+
+    /**
+     * The shortest time until a last check without a response is repeated. Otherwise slow checkers would keep replacing
+     * each other's checks, and none could report the latest one.
+     */
+    private static final long LAST_CHECK_MILLIS_MIN = 5 * 60_000;
 
     private static final long IDS_PER_EPOCH = 1L << 40;
     private static final int EPOCHS_PER_CYCLE = 256;
@@ -154,8 +161,7 @@ public final class SchedulerStateMachine
             case DESCRIBE -> respond(withEntry(topicId, command.getDescribe(), entry -> found(entry)), nowMillis);
             case LIST_MESSAGES -> respond(list(topicId, command.getListMessages()), nowMillis);
             case AWAIT_CHECKS -> awaitChecks(topicId, command.getAwaitChecks(), nowMillis);
-            case TAKE_CHECKS ->
-                respond(found(checks.take(new CheckQueue.Producers(topicId, command.getTakeChecks())), 0), nowMillis);
+            case TAKE_CHECKS -> respond(takeChecks(command), nowMillis);
             case READ_PAGE -> respond(page(topicId, command.getReadPage()), nowMillis);
             case FIND_ALL -> respond(findAll(command.getFindAll()), nowMillis);
             case REMOVE -> respond(remove(command.getRemove()), nowMillis);
@@ -341,6 +347,40 @@ public final class SchedulerStateMachine
         checks.await(producers, command.getWaitKey(), nowMillis);
         return new Decision<>(
                 StateChange.none(), DONE, Optional.of(new Decision.Deferral(command.getWaitKey(), WAIT_MILLIS_MAX)));
+    }
+
+    private SchedulerReply takeChecks(SchedulerCommand command) {
+        var producers = new CheckQueue.Producers(command.getTopicId(), command.getTakeChecks());
+        SchedulerCommand.CheckOptions options = command.getCheckOptions();
+        options.getUndecidedMap().forEach((id, check) -> onUndecided(producers, id, check));
+        int countMax = options.hasMaxMessages() ? options.getMaxMessages() : CHECKS_PER_POLL_MAX;
+        return found(
+                checks.longestDue(producers, countMax).stream()
+                        .map(this::startCheck)
+                        .toList(),
+                0);
+    }
+
+    /** The interval doubles, so that few checks outlast an outage of the checker's database. */
+    private IndexEntry startCheck(IndexEntry entry) {
+        int check = entry.getChecks() + 1;
+        long intervalMillis = (long) entry.getCheckIntervalMillis() << (Math.min(check, CHECKS_MAX) - 1);
+        long waitMillis = check < CHECKS_MAX ? intervalMillis : Math.max(intervalMillis, LAST_CHECK_MILLIS_MIN);
+        return replace(
+                entry,
+                entry.toBuilder()
+                        .setChecks(check)
+                        .setDueMillis(clock.lowerMillis() + waitMillis)
+                        .build());
+    }
+
+    /** Only this report makes a half message a dead letter. A timeout could expire while the checker is running. */
+    private void onUndecided(CheckQueue.Producers producers, long id, int check) {
+        table.find(producers.topicId(), id)
+                .filter(entry -> entry.getStatus() == MessageStatus.PREPARED)
+                .filter(entry -> entry.getProducerGroup().equals(producers.group()))
+                .filter(entry -> check >= CHECKS_MAX && check == entry.getChecks())
+                .ifPresent(entry -> replace(entry, queued(entry, MessageStatus.UNDECIDED, clock.lowerMillis())));
     }
 
     // Standby clusters.
@@ -535,7 +575,7 @@ public final class SchedulerStateMachine
         long clusterMillis = clock.lowerMillis();
         List<String> woken = List.of();
         if (role.acceptsWrites()) {
-            woken = startChecks(clusterMillis);
+            woken = openChecks(clusterMillis);
             startWrites(clusterMillis);
         }
         cleanPayloads(nowMillis);
@@ -547,21 +587,11 @@ public final class SchedulerStateMachine
         return takeOutput(woken);
     }
 
-    private List<String> startChecks(long clusterMillis) {
+    private List<String> openChecks(long clusterMillis) {
         if (checks.nextMillis() > clusterMillis) {
             return List.of();
         }
-        while (checks.nextMillis() <= clusterMillis && changed.size() < CHANGES_MAX) {
-            IndexEntry entry = checks.next();
-            if (entry.getChecks() >= CHECKS_MAX) {
-                replace(entry, queued(entry, MessageStatus.UNDECIDED, clusterMillis));
-            } else {
-                // The interval starts now and not at the due time, so that an outage uses up only one check.
-                IndexEntry.Builder next =
-                        entry.toBuilder().setDueMillis(clusterMillis + entry.getCheckIntervalMillis());
-                replace(entry, next.setChecks(entry.getChecks() + 1).build());
-            }
-        }
+        checks.openDue(clusterMillis, CHANGES_MAX);
         return checks.wake();
     }
 

@@ -2,35 +2,45 @@ package io.millrace.client.internal.scheduler;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.ThrottledLog;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.client.scheduler.ScheduledMessage;
 import io.millrace.client.scheduler.Scheduler;
 import io.millrace.client.tracing.Tracing;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.CommitMessageRequest;
 import io.millrace.protocol.v1.PollMessageChecksRequest;
+import io.millrace.protocol.v1.PollMessageChecksRequest.UndecidedCheck;
 import io.millrace.protocol.v1.PollMessageChecksResponse;
 import io.millrace.protocol.v1.PrepareMessageRequest;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The implementation of {@link HalfMessageProducer}. It alternates between a long poll for checks and running them, so
- * it holds at most one response, and needs no thread while it is idle. Thread-safe.
+ * The implementation of {@link HalfMessageProducer}. Thread-safe.
+ *
+ * <p>The broker counts each check that a poll takes. The producer therefore takes one at a time, and runs it at once.
+ * When none is due, it waits with a poll that takes nothing. Closing can abandon that poll, and it needs no thread.
  */
 final class DefaultHalfMessageProducer implements HalfMessageProducer {
     private static final Logger LOG = LoggerFactory.getLogger(DefaultHalfMessageProducer.class);
-    /** Short, because a check that the last poll of a closed producer receives stays unanswered. */
+    /** Short, because a broker of release 2.1.0 returns checks even to a poll that only waits. */
     private static final Duration POLL_WAIT = Duration.ofSeconds(1);
 
     private static final Duration POLL_BACKOFF = Duration.ofSeconds(1);
@@ -40,13 +50,29 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
     private final Scheduler scheduler;
     private final RetryingCaller caller;
     private final Timers timers;
-    private final Tracing tracing;
-    private final RetryingCaller.Request<PollMessageChecksRequest, PollMessageChecksResponse> poll;
-    /** Held while a check runs. It is fair, so that closing does not wait for the following checks. */
-    private final ReentrantLock checking = new ReentrantLock(true);
+    private final ClientSettings settings;
+    private final Consumer<DefaultHalfMessageProducer> onClosed;
+    private final ThrottledLog pollLog;
+    private final ThrottledLog checkLog;
+    private final ThrottledLog lateLog;
 
-    private volatile boolean closed;
-    private volatile @Nullable ErrorCode lastPollError;
+    // Guarded by this object's lock.
+    private final List<UndecidedCheck> undecided = new ArrayList<>();
+    private State state = State.OPEN;
+    private long closeDeadlineNanos;
+    private boolean pollFailed;
+    private @Nullable Thread checkingThread;
+
+    /** Whether a check is being taken or run. */
+    private boolean busy;
+
+    private enum State {
+        OPEN,
+        /** The current check may finish, but no other is taken. */
+        CLOSING,
+        /** The current check has exceeded the shutdown timeout, and its decision is ignored. */
+        ABANDONED
+    }
 
     DefaultHalfMessageProducer(
             PrepareMessageRequest template,
@@ -54,38 +80,30 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
             Scheduler scheduler,
             ClientSettings settings,
             RetryingCaller caller,
-            Timers timers) {
+            Timers timers,
+            Consumer<DefaultHalfMessageProducer> onClosed) {
         this.template = template;
         this.checker = checker;
         this.scheduler = scheduler;
         this.caller = caller;
         this.timers = timers;
-        this.tracing = settings.tracing();
-        // The call has time for only one full attempt, so that its retries end soon after the producer is closed.
-        Duration timeout = settings.attemptTimeout().plus(POLL_WAIT);
-        this.poll = new RetryingCaller.Request<>(
-                SchedulerServiceGrpc.getPollMessageChecksMethod(),
-                PollMessageChecksRequest.newBuilder()
-                        .setTopic(template.getTopic())
-                        .setProducerGroup(template.getProducerGroup())
-                        .setMaxWaitMillis((int) POLL_WAIT.toMillis())
-                        .build(),
-                RetryingCaller.Route.AnyBroker.ANY,
-                true,
-                timeout,
-                timeout);
+        this.settings = settings;
+        this.onClosed = onClosed;
+        this.pollLog = new ThrottledLog(DefaultHalfMessageProducer.class, timers);
+        this.checkLog = new ThrottledLog(DefaultHalfMessageProducer.class, timers);
+        this.lateLog = new ThrottledLog(DefaultHalfMessageProducer.class, timers);
     }
 
     @Override
     public String prepare(ProducerRecord record) {
-        if (closed) {
+        if (state() != State.OPEN) {
             throw new IllegalStateException("The producer is closed");
         }
         if (!record.topic().equals(template.getTopic())) {
             throw new IllegalArgumentException(
                     "The record has the topic " + record.topic() + ", but the producer has " + template.getTopic());
         }
-        TracedRecords traced = new TracedRecords(tracing, "prepare");
+        TracedRecords traced = new TracedRecords(settings.tracing(), "prepare");
         PrepareMessageRequest.Builder request = template.toBuilder()
                 .setRecord(traced.add(record))
                 .setRequestId(UUID.randomUUID().toString());
@@ -110,66 +128,173 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
         return scheduler.cancel(id) == ScheduledMessage.State.CANCELLED;
     }
 
-    /** Polls for checks until the producer or the client is closed. */
-    void poll() {
-        if (!closed) {
-            Futures.onComplete(
-                    caller.call(poll),
-                    reply -> caller.executor().execute(() -> onChecks(reply.message())),
-                    this::onPollFailed);
-        }
+    private synchronized State state() {
+        return state;
     }
 
-    private void onChecks(PollMessageChecksResponse response) {
-        lastPollError = null;
-        response.getMessagesList().forEach(message -> check(SchedulerConversions.message(message)));
-        poll();
+    /** Starts the loop that waits for checks, takes them and runs them, until the producer is closed. */
+    void awaitChecks() {
+        poll(false);
+    }
+
+    private void poll(boolean takes) {
+        var request = PollMessageChecksRequest.newBuilder()
+                .setTopic(template.getTopic())
+                .setProducerGroup(template.getProducerGroup())
+                .setMaxMessages(takes ? 1 : 0)
+                .setMaxWaitMillis(takes ? 0 : (int) POLL_WAIT.toMillis());
+        synchronized (this) {
+            setBusy(takes && state == State.OPEN);
+            if (state != State.OPEN) {
+                return;
+            }
+            request.addAllUndecided(undecided);
+        }
+        // The call has time for only one full attempt, so that its retries end soon after the producer is closed.
+        Duration timeout = settings.attemptTimeout().plus(POLL_WAIT);
+        var call = new RetryingCaller.Request<>(
+                SchedulerServiceGrpc.getPollMessageChecksMethod(),
+                request.build(),
+                RetryingCaller.Route.AnyBroker.ANY,
+                true,
+                timeout,
+                timeout);
+        Futures.onComplete(
+                caller.call(call),
+                reply -> caller.executor().execute(() -> onPolled(reply.message(), takes)),
+                this::onPollFailed);
+    }
+
+    private void onPolled(PollMessageChecksResponse response, boolean took) {
+        synchronized (this) {
+            if (state == State.ABANDONED || (state == State.CLOSING && !took)) {
+                return;
+            }
+            if (pollFailed) {
+                LOG.info(
+                        "Producer group {} polls the checks of topic {} again",
+                        template.getProducerGroup(),
+                        template.getTopic());
+            }
+            pollFailed = false;
+            undecided.clear();
+            checkingThread = Thread.currentThread();
+            setBusy(true);
+        }
+        try {
+            response.getMessagesList().forEach(message -> check(SchedulerConversions.message(message)));
+        } finally {
+            synchronized (this) {
+                checkingThread = null;
+            }
+            poll(!took || response.getMessagesCount() > 0);
+        }
     }
 
     private void onPollFailed(MillraceException failure) {
-        if (closed || failure.errorCode() == ErrorCode.CLOSED) {
-            return;
-        }
-        if (failure.errorCode() != lastPollError) {
-            LOG.warn(
-                    "Cannot poll the checks of group {}, retrying: {}",
+        synchronized (this) {
+            setBusy(false);
+            if (state != State.OPEN || failure.errorCode() == ErrorCode.CLOSED) {
+                return;
+            }
+            pollFailed |= pollLog.warn(
+                    "Producer group {} cannot poll the checks of topic {}, retrying: {}",
                     template.getProducerGroup(),
+                    template.getTopic(),
                     failure.getMessage());
         }
-        lastPollError = failure.errorCode();
-        timers.schedule(POLL_BACKOFF, this::poll);
+        timers.schedule(POLL_BACKOFF, this::awaitChecks);
+    }
+
+    private synchronized void setBusy(boolean isBusy) {
+        busy = isBusy;
+        notifyAll();
     }
 
     private void check(ScheduledMessage message) {
-        checking.lock();
-        try {
-            if (closed || message.record().isEmpty()) {
+        if (state() == State.ABANDONED || message.record().isEmpty()) {
+            return;
+        }
+        Decision decision = runChecker(message, message.record().get());
+        // An interrupt that the checker has left behind would fail the next call.
+        boolean unused = Thread.interrupted();
+        synchronized (this) {
+            if (state == State.ABANDONED) {
+                return;
+            } else if (decision == Decision.UNKNOWN) {
+                undecided.add(UndecidedCheck.newBuilder()
+                        .setId(message.id())
+                        .setChecks(message.checks())
+                        .build());
                 return;
             }
-            Decision decision = checker.check(message.id(), message.record().get());
-            boolean inTime =
-                    switch (decision) {
-                        case COMMIT -> commit(message.id());
-                        case ROLLBACK -> rollback(message.id());
-                        case UNKNOWN -> true;
-                    };
+        }
+        try {
+            boolean inTime = decision == Decision.COMMIT ? commit(message.id()) : rollback(message.id());
             if (!inTime) {
-                LOG.warn("The decision {} for half message {} came too late", decision, message.id());
+                lateLog.warn("The decision {} for half message {} came too late", decision, message.id());
             }
-        } catch (Exception | Error e) { // The other messages must still be checked.
-            LOG.warn("Check {} of half message {} failed", message.checks(), message.id(), e);
-        } finally {
-            checking.unlock();
+        } catch (MillraceException e) { // The check is not reported as undecided, so the broker repeats it.
+            checkLog.warn(
+                    "Cannot send the decision {} for half message {}: {}", decision, message.id(), e.getMessage());
+        }
+    }
+
+    private Decision runChecker(ScheduledMessage message, ProducerRecord record) {
+        // The message has no offset or timestamp before its delivery.
+        var traced = new ConsumerRecord(
+                new TopicPartition(message.topic(), message.partition()),
+                -1,
+                -1,
+                record.key(),
+                record.value(),
+                record.headers());
+        try (Tracing.Processing span =
+                settings.tracing().startProcess(template.getProducerGroup(), List.of(traced), message.checks())) {
+            try {
+                return Objects.requireNonNull(checker.check(message.id(), record), "The checker returned null");
+            } catch (Exception | Error e) { // The other messages must still be checked.
+                span.fail(e);
+                checkLog.warn("Check {} of half message {} failed", message.checks(), message.id(), e);
+                return Decision.UNKNOWN;
+            }
+        }
+    }
+
+    /** Stops taking checks, and starts the shutdown timeout. */
+    synchronized void beginClose() {
+        if (state == State.OPEN) {
+            state = State.CLOSING;
+            closeDeadlineNanos = System.nanoTime() + settings.shutdownTimeout().toNanos();
         }
     }
 
     @Override
-    public void close() {
-        checking.lock();
+    public synchronized void close() {
+        beginClose();
+        if (!Thread.currentThread().equals(checkingThread)) { // A checker cannot wait for itself.
+            awaitCheckEnd();
+        }
+        onClosed.accept(this);
+    }
+
+    private synchronized void awaitCheckEnd() {
         try {
-            closed = true;
-        } finally {
-            checking.unlock();
+            while (busy && state == State.CLOSING && closeDeadlineNanos - System.nanoTime() > 0) {
+                TimeUnit.NANOSECONDS.timedWait(this, closeDeadlineNanos - System.nanoTime());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        if (busy && state == State.CLOSING) {
+            state = State.ABANDONED;
+            LOG.warn(
+                    "Interrupting a check of producer group {} to close it; shutdownTimeout is {} ms",
+                    template.getProducerGroup(),
+                    settings.shutdownTimeout().toMillis());
+            if (checkingThread != null) {
+                checkingThread.interrupt();
+            }
         }
     }
 }

@@ -22,8 +22,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -36,6 +38,7 @@ public final class DefaultScheduler implements Scheduler {
     private final ClientSettings settings;
     private final RetryingCaller caller;
     private final Timers timers;
+    private final Set<DefaultHalfMessageProducer> producers = ConcurrentHashMap.newKeySet();
 
     public DefaultScheduler(ClientSettings settings, RetryingCaller caller, Timers timers) {
         this.settings = settings;
@@ -130,8 +133,16 @@ public final class DefaultScheduler implements Scheduler {
                 .setProducerGroup(group)
                 .setCheckIntervalMillis((int) intervalMillis)
                 .build();
-        var producer = new DefaultHalfMessageProducer(template, checker, this, settings, caller, timers);
-        producer.poll();
+        var producer =
+                new DefaultHalfMessageProducer(template, checker, this, settings, caller, timers, producers::remove);
+        producers.add(producer);
+        producer.awaitChecks();
         return producer;
+    }
+
+    /** Closes the producers of half messages, all within one shutdown timeout. */
+    public void closeProducers() {
+        producers.forEach(DefaultHalfMessageProducer::beginClose);
+        producers.forEach(DefaultHalfMessageProducer::close);
     }
 }
