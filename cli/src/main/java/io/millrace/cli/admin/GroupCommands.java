@@ -17,7 +17,10 @@ import io.millrace.protocol.TopicPartition;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
@@ -122,28 +125,36 @@ public final class GroupCommands implements Runnable {
         }
 
         private static Table partitionTable(GroupDescription group) {
-            Table table = new Table("TOPIC", "PARTITION", "COMMITTED", "LATEST", "LAG", "MEMBER");
+            Table table = new Table("TOPIC", "PARTITION", "COMMITTED", "LATEST", "LAG", "MEMBER", "CLIENT", "HOST");
+            Map<String, MemberDescription> byId = new HashMap<>();
+            group.members().forEach(member -> byId.put(member.memberId(), member));
             for (PartitionProgress partition : group.partitions()) {
+                Optional<MemberDescription> owner = partition.memberId().map(byId::get);
                 table.row(
                         partition.partition().topic(),
                         partition.partition().partition(),
                         GroupCommands.orPlaceholder(partition.committedOffset()),
                         GroupCommands.orPlaceholder(partition.endOffset()),
                         GroupCommands.orPlaceholder(partition.lag()),
-                        partition.memberId().orElse(UNKNOWN));
+                        partition.memberId().orElse(UNKNOWN),
+                        orPlaceholder(Text.printable(
+                                owner.map(MemberDescription::clientId).orElse(""))),
+                        orPlaceholder(owner.map(MemberDescription::clientHost).orElse("")));
             }
             return table;
         }
 
         private static Table memberTable(GroupDescription group) {
-            Table table = new Table("MEMBER", "INSTANCE", "RACK", "PARTITIONS", "REVOKING");
+            Table table = new Table("MEMBER", "INSTANCE", "RACK", "PARTITIONS", "REVOKING", "CLIENT", "HOST");
             for (MemberDescription member : group.members()) {
                 table.row(
                         member.memberId() + (member.disconnected() ? " (disconnected)" : ""),
                         orPlaceholder(member.instanceId()),
                         orPlaceholder(member.rack()),
                         names(member.assignment()),
-                        names(member.revoking()));
+                        names(member.revoking()),
+                        orPlaceholder(Text.printable(member.clientId())),
+                        orPlaceholder(member.clientHost()));
             }
             return table;
         }

@@ -123,13 +123,14 @@ public final class QueueCommands extends CommandGroup {
                         progress.deadLettered(),
                         progress.lost());
             }
-            Table members = new Table("MEMBER", "LEASED", "TOPICS", "CLIENT");
+            Table members = new Table("MEMBER", "LEASED", "TOPICS", "CLIENT", "HOST");
             for (ShareGroupDescription.Member member : group.members()) {
                 members.row(
                         Text.printable(member.memberId()),
                         member.leased(),
                         String.join(",", member.topics()),
-                        Text.printable(member.clientId()));
+                        Text.printable(member.clientId()),
+                        member.clientHost());
             }
             return Text.printable(group.name()) + ": "
                     + Text.count(group.members().size(), "member", "members")

@@ -1,6 +1,7 @@
 package io.millrace.cli.standby;
 
 import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
@@ -95,6 +96,7 @@ public final class PeerClients {
 
     private static MillraceClient open(Properties properties, Duration timeout) {
         MillraceClient.Builder builder = MillraceClient.builder()
+                .clientId(ConnectionOptions.CLIENT_ID)
                 .bootstrap(properties.getProperty("bootstrap.servers"))
                 .timeout(timeout)
                 .firstContactTimeout(Duration.ofMillis(Math.min(FIRST_CONTACT_MILLIS, timeout.toMillis() / 4 + 1)));

@@ -22,6 +22,8 @@ import picocli.CommandLine.TypeConversionException;
 
 /** The options of every command that connects to a cluster. */
 public final class ConnectionOptions {
+    public static final String CLIENT_ID = "millrace-cli";
+
     public static final String BOOTSTRAP_VARIABLE = "MILLRACE_BOOTSTRAP";
     /** The prefix of the variables in which {@code bin/millrace} describes a running quickstart cluster. */
     private static final String QUICKSTART_PREFIX = "MILLRACE_QUICKSTART_";
@@ -91,6 +93,7 @@ public final class ConnectionOptions {
             throw new ParameterException(command.commandLine(), problem);
         });
         MillraceClient.Builder builder = MillraceClient.builder()
+                .clientId(CLIENT_ID)
                 .bootstrap(target.addresses())
                 .timeout(timeout)
                 .firstContactTimeout(timeout.compareTo(FIRST_CONTACT_TIMEOUT) < 0 ? timeout : FIRST_CONTACT_TIMEOUT);

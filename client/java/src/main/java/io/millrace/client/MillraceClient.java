@@ -1,8 +1,10 @@
 package io.millrace.client;
 
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.stub.MetadataUtils;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.RouteAdmin;
@@ -61,6 +63,7 @@ import io.millrace.client.scheduler.Scheduler;
 import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.Serializer;
 import io.millrace.client.tracing.Tracing;
+import io.millrace.protocol.ClientIdHeader;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -93,6 +96,7 @@ public final class MillraceClient implements AutoCloseable {
     private final Timers timers;
     private final RandomGenerator random;
     private final RetryingCaller caller;
+    private final DefaultScheduler scheduler;
     private final Runnable onClose;
     /** The open producers and consumers, which {@link #close} closes. */
     private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
@@ -119,6 +123,7 @@ public final class MillraceClient implements AutoCloseable {
         this.connections =
                 new ConnectionPool(channels, settings.transport(), pin, security, executor, timers, random.nextInt());
         this.caller = new RetryingCaller(settings, connections, timers, monitorTimers, random);
+        this.scheduler = new DefaultScheduler(settings, caller, timers);
         this.onClose = onClose;
     }
 
@@ -398,7 +403,7 @@ public final class MillraceClient implements AutoCloseable {
      * @return a scheduler client, which need not be closed
      */
     public Scheduler scheduler() {
-        return new DefaultScheduler(settings, caller, timers);
+        return scheduler;
     }
 
     /**
@@ -462,6 +467,7 @@ public final class MillraceClient implements AutoCloseable {
         List<Runnable> steps = new ArrayList<>();
         queues.forEach(DefaultQueueConsumer::beginClose);
         queues.forEach(queue -> steps.add(queue::close));
+        steps.add(scheduler::closeProducers);
         processors.forEach(processor -> steps.add(processor::close));
         transactionalProducers.forEach(producer -> steps.add(producer::close));
         consumers.forEach(consumer -> steps.add(consumer::close));
@@ -501,8 +507,8 @@ public final class MillraceClient implements AutoCloseable {
         private @Nullable Duration firstContactTimeout;
         private RetryPolicy retryPolicy = RetryPolicy.DEFAULT;
         private String rack = "";
-private String clientId = "millrace-java-" + ProcessHandle.current().pid();
-private Duration shutdownTimeout = Duration.ofSeconds(30);
+        private String clientId = "millrace-java-" + ProcessHandle.current().pid();
+        private Duration shutdownTimeout = Duration.ofSeconds(30);
         private String clusterId = "";
         private long roleVersion;
         private Transport transport = Transport.AUTO;
@@ -574,28 +580,36 @@ private Duration shutdownTimeout = Duration.ofSeconds(30);
         }
 
         /**
- * Sets how long closing waits for a running handler of {@code forEach}, a transactional processor or a
- * half-message checker. The handler is then interrupted, and its records are delivered again. The default is 30
- * seconds. Queue consumers use {@link QueueSettings#shutdownTimeout} instead.
- *
- * @param newShutdownTimeout a positive duration
- * @return this builder
- */
-public Builder shutdownTimeout(Duration newShutdownTimeout) { shutdownTimeout = newShutdownTimeout; return this; }
+         * Sets how long closing waits for a running handler of {@code forEach}, a transactional processor or a
+         * half-message checker. The handler is then interrupted, and its records are delivered again. The default is 30
+         * seconds. Queue consumers use {@link QueueSettings#shutdownTimeout} instead.
+         *
+         * @param newShutdownTimeout a positive duration
+         * @return this builder
+         */
+        public Builder shutdownTimeout(Duration newShutdownTimeout) {
+            shutdownTimeout = newShutdownTimeout;
+            return this;
+        }
 
-/**
- * Sets the name under which operators see this client's members of groups. The default is
- * {@code millrace-java-PID}.
- *
- * @param newClientId 1 to 249 printable ASCII characters, without spaces; it need not be unique
- * @return this builder
- * @throws IllegalArgumentException if the id is invalid
- */
-public Builder clientId(String newClientId) {
-if (!newClientId.matches("[!-~]{1,249}")) { throw new IllegalArgumentException("clientId is '" + newClientId + "', but must have 1 to 249 printable ASCII characters, without spaces"); }
-clientId = newClientId; return this; }
+        /**
+         * Sets the name under which operators see this client's members of groups. The default is
+         * {@code millrace-java-PID}.
+         *
+         * @param newClientId 1 to 249 printable ASCII characters, without spaces; it need not be unique
+         * @return this builder
+         * @throws IllegalArgumentException if the id is invalid
+         */
+        public Builder clientId(String newClientId) {
+            if (!newClientId.matches("[!-~]{1,249}")) {
+                throw new IllegalArgumentException("clientId is '" + newClientId
+                        + "', but must have 1 to 249 printable ASCII characters, without spaces");
+            }
+            clientId = newClientId;
+            return this;
+        }
 
-/**
+        /**
          * Sets the backoff between attempts. The default is {@link RetryPolicy#DEFAULT}.
          *
          * @param newRetryPolicy the initial and maximum backoff, and the jitter
@@ -718,7 +732,10 @@ clientId = newClientId; return this; }
                     METADATA_AGE_MAX,
                     retryPolicy,
                     rack,
-                    transport, tracing, clientId, shutdownTimeout);
+                    transport,
+                    tracing,
+                    clientId,
+                    shutdownTimeout);
             // The pool is unbounded, so that a callback that waits for another call cannot block that call.
             ExecutorService executor = ClientThreads.pool();
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);
@@ -726,7 +743,7 @@ clientId = newClientId; return this; }
             ClusterIdPin pin = new ClusterIdPin(clusterId, roleVersion);
             return new MillraceClient(
                     settings,
-                    address -> open(address, executor, pin, security),
+                    address -> open(address, executor, pin, security, settings.clientId()),
                     pin,
                     security,
                     executor,
@@ -741,9 +758,15 @@ clientId = newClientId; return this; }
         }
 
         private static ManagedChannel open(
-                HostPort address, ExecutorService executor, ClusterIdPin pin, ClientSecurity security) {
+                HostPort address,
+                ExecutorService executor,
+                ClusterIdPin pin,
+                ClientSecurity security,
+                String clientId) {
+            Metadata headers = new Metadata();
+            headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), clientId);
             return security.applyTo(NettyChannelBuilder.forAddress(address.host(), address.port()))
-                    .intercept(pin)
+                    .intercept(pin, MetadataUtils.newAttachHeadersInterceptor(headers))
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())
                     .keepAliveTime(KEEP_ALIVE.toNanos(), TimeUnit.NANOSECONDS)

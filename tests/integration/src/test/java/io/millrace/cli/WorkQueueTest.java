@@ -11,6 +11,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.queue.DeadLetter;
@@ -38,6 +39,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.admin.AdminClient;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -328,6 +330,35 @@ class WorkQueueTest {
         assertThat(cli("queue consume one -n 1 -g one")).isEqualTo("ann\n");
         assertThat(cli("message trace one --key k")).contains("then redriven");
         assertThatThrownBy(() -> admin.redriveDeadLetter("one", "one", 0, 0)).hasMessageContaining("already redriven");
+    }
+
+    @Test
+    void membersOfBothKindsOfGroupShowTheirClientAndHost() throws Exception {
+        create("named", Map.of());
+        send("named", "k", "a");
+        try (MillraceClient named = MillraceClient.builder()
+                        .bootstrap(CLUSTER.bootstrap())
+                        .clientId("billing-7")
+                        .build();
+                var kafka = AdminClient.create(Map.<String, Object>of("bootstrap.servers", CLUSTER.bootstrap()))) {
+            named.queue("named", "named").ready().join();
+            var consumer = named.newConsumer(ConsumerSettings.DEFAULT.withGroup("readers"));
+            consumer.subscribe(List.of("named"));
+            Await.until("the consumer has joined", () -> !consumer.poll(Duration.ofMillis(100))
+                    .isEmpty());
+
+            for (String command :
+                    List.of("queue describe named", "group describe readers", "group describe readers --members")) {
+                assertThat(cli(command)).containsPattern("billing-7 +127.0.0.1");
+            }
+            assertThat(kafka.describeConsumerGroups(List.of("readers"))
+                            .all()
+                            .get()
+                            .toString())
+                    .contains("clientId=billing-7", "host=/127.0.0.1");
+            assertThat(kafka.describeShareGroups(List.of("named")).all().get().toString())
+                    .contains("clientId=billing-7", "host=/127.0.0.1");
+        }
     }
 
     /** Creates a topic and a group with the same name. */

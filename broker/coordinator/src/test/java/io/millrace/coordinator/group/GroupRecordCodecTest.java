@@ -88,7 +88,8 @@ class GroupRecordCodecTest {
                         .setClientId("c")
                         .setClientHost("h")
                         .setPreviousEpoch(8)
-                        .build()));
+                        .build()),
+                Optional.empty());
 
         assertFormat(
                 GroupRecords.member("g", "m", member),

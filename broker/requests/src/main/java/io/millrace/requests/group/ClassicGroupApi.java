@@ -299,12 +299,15 @@ public final class ClassicGroupApi {
                 .setProtocolType(ConsumerProtocol.PROTOCOL_TYPE)
                 .setProtocol(group.getAssignor());
         for (StoredMember member : group.getMembersList()) {
-            Set<PartitionKey> owned = Member.of(member).ownedSince().keySet();
+            Member decoded = Member.of(member);
+            Set<PartitionKey> owned = decoded.ownedSince().keySet();
             var assignment = GroupMessages.byTopic(owned, group.getTopicNamesMap()).stream()
                     .map(topic -> new ConsumerProtocol.AssignedTopic(topic.getTopic(), topic.getPartitionsList()))
                     .toList();
             classic.addMembersBuilder()
                     .setId(member.getMemberId())
+                    .setClientId(decoded.clientId())
+                    .setClientHost(decoded.clientHost().isEmpty() ? "" : "/" + decoded.clientHost())
                     .setInstanceId(member.getInstanceId())
                     .setAssignment(ConsumerProtocol.writeAssignment(assignment))
                     .addProtocols(ClassicMember.Protocol.newBuilder()

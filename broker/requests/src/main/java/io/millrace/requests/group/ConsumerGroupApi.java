@@ -8,7 +8,6 @@ import static io.millrace.requests.group.GroupRequestValidator.checkOptional;
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.format.StoredConsumerTimeouts;
-import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.group.state.GroupMessages;
@@ -353,8 +352,8 @@ public final class ConsumerGroupApi {
                 member.temporarilyLeft(),
                 member.settings().instanceId(),
                 member.settings().rack(),
-                member.kafkaConsumer().map(StoredKafkaConsumer::getClientId).orElse(""),
-                member.kafkaConsumer().map(StoredKafkaConsumer::getClientHost).orElse(""),
+                member.clientId(),
+                member.clientHost(),
                 List.copyOf(member.settings().topics()),
                 member.settings().pattern(),
                 GroupMessages.byTopic(member.ownedSince().keySet(), group.getTopicNamesMap()),

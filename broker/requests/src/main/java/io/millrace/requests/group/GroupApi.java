@@ -148,6 +148,7 @@ public final class GroupApi {
                 .addAllOwned(GroupMessages.refs(owned));
         if (request.hasSubscription()) {
             heartbeat.setSettings(membership(request.getSubscription(), context).toStored());
+            heartbeat.getClientBuilder().setId(context.grpcClientId()).setHost(context.host());
         }
         GroupCommand command = GroupCommand.newBuilder().setHeartbeat(heartbeat).build();
         return groups.as(access.owner(context))

@@ -22,9 +22,7 @@ final class GroupConversions {
     private GroupConversions() {}
 
     static MemberSettings.Subscriber subscriber(RequestContext caller) {
-        return new MemberSettings.Subscriber(
-                caller.principal().name(),
-                caller.connection().remoteAddress().getAddress().getHostAddress());
+        return new MemberSettings.Subscriber(caller.principal().name(), caller.host());
     }
 
     static Map<String, Object> auditDetails(ResetOffsetsRequest request) {
@@ -81,6 +79,8 @@ final class GroupConversions {
                 .addAllAssignment(GroupMessages.byTopic(member.ownedSince().keySet(), names))
                 .addAllRevoking(GroupMessages.byTopic(member.revokingSince().keySet(), names))
                 .setTemporarilyLeft(member.temporarilyLeft())
+                .setClientId(member.clientId())
+                .setClientHost(member.clientHost())
                 .build();
     }
 

@@ -13,9 +13,16 @@ import java.util.OptionalLong;
  *     {@link RequestTimeouts} applies the broker's default and limit
  * @param clientId the unescaped id from a Kafka request's header, or empty; the client chooses it freely
  * @param roleVersion the version of the cluster's role that a standby's copier claims to hold, or 0
+ * @param grpcClientId the id from a gRPC call's header, or empty. It only describes members. It selects no quota,
+ *     because the same client's native connections do not have it.
  */
 public record RequestContext(
-        Session session, ConnectionId connection, OptionalLong timeoutMillis, String clientId, long roleVersion) {
+        Session session,
+        ConnectionId connection,
+        OptionalLong timeoutMillis,
+        String clientId,
+        long roleVersion,
+        String grpcClientId) {
 
     /** Returns the context of an unauthenticated caller without a deadline. */
     public static RequestContext anonymous(ConnectionId connection) {
@@ -24,11 +31,16 @@ public record RequestContext(
 
     /** Returns the context of a caller without a deadline. */
     public static RequestContext of(Session session, ConnectionId connection) {
-        return new RequestContext(session, connection, OptionalLong.empty(), "", 0);
+        return new RequestContext(session, connection, OptionalLong.empty(), "", 0, "");
     }
 
     public Principal principal() {
         return session.principal();
+    }
+
+    /** Returns the caller's IP address. */
+    public String host() {
+        return connection.remoteAddress().getAddress().getHostAddress();
     }
 
     /** Returns the name of the listener whose addresses the caller must be given. */
@@ -48,14 +60,20 @@ public record RequestContext(
     }
 
     public RequestContext withTimeoutMillis(long millis) {
-        return new RequestContext(session, connection, OptionalLong.of(millis), clientId, roleVersion);
+        return new RequestContext(session, connection, OptionalLong.of(millis), clientId, roleVersion, grpcClientId);
     }
 
     public RequestContext withClientId(String id) {
-        return id.equals(clientId) ? this : new RequestContext(session, connection, timeoutMillis, id, roleVersion);
+        return id.equals(clientId)
+                ? this
+                : new RequestContext(session, connection, timeoutMillis, id, roleVersion, grpcClientId);
     }
 
     public RequestContext withRoleVersion(long version) {
-        return new RequestContext(session, connection, timeoutMillis, clientId, version);
+        return new RequestContext(session, connection, timeoutMillis, clientId, version, grpcClientId);
+    }
+
+    public RequestContext withGrpcClientId(String id) {
+        return new RequestContext(session, connection, timeoutMillis, clientId, roleVersion, id);
     }
 }

@@ -155,7 +155,9 @@ public final class ShareAdminApi {
             List<String> topics = member.getTopicIdsList().stream()
                     .flatMap(id -> visibleName(id, caller).stream())
                     .toList();
-            description.addMembers(member.getMember().toBuilder().addAllTopics(topics));
+            description.addMembers(member.getMember().toBuilder()
+                    .setClientHost(member.getHost().replace("/", ""))
+                    .addAllTopics(topics));
         }
         Map<ShareReply.PartitionProgress, CompletableFuture<ShareGroupPartition>> partitions = new LinkedHashMap<>();
         boolean readCommitted = ShareSettings.of(group.getSettingsMap()).readCommitted();

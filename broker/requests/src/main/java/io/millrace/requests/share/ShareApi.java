@@ -83,21 +83,22 @@ public final class ShareApi {
     }
 
     /** Like {@link #heartbeat}, but a new group gets Kafka's defaults. Returns the heartbeat interval in ms. */
-    public CompletionStage<Integer> kafkaHeartbeat(ShareSubscriber member, KafkaClient client, RequestContext caller) {
-        checkOptional("rack_id", client.rack());
-        return join(member, Optional.of(client), caller).thenApply(ShareReply.Joined::getHeartbeatMillis);
+    public CompletionStage<Integer> kafkaHeartbeat(ShareSubscriber member, String rack, RequestContext caller) {
+        checkOptional("rack_id", rack);
+        return join(member, Optional.of(rack), caller).thenApply(ShareReply.Joined::getHeartbeatMillis);
     }
 
     private CompletionStage<ShareReply.Joined> join(
-            ShareSubscriber member, Optional<KafkaClient> kafka, RequestContext caller) {
+            ShareSubscriber member, Optional<String> kafkaRack, RequestContext caller) {
         List<TopicMetadata> topics = existingTopics(member, caller);
         var heartbeat = ShareCommand.Heartbeat.newBuilder()
                 .setMemberId(member.memberId())
-                .setClientId(member.clientId())
+                .setClientId(member.clientId().isEmpty() ? caller.grpcClientId() : member.clientId())
+                .setHost("/" + caller.host())
                 .setRunAs(CommonMessages.encode(backend.access().runAs(caller)));
-        kafka.ifPresent(client -> heartbeat.setHost(client.host()).setRack(client.rack()));
+        kafkaRack.ifPresent(heartbeat::setRack);
         topics.forEach(topic -> heartbeat.addTopics(ShareConversions.toSubscribed(topic)));
-        var command = command(member.group()).setKafka(kafka.isPresent()).setHeartbeat(heartbeat);
+        var command = command(member.group()).setKafka(kafkaRack.isPresent()).setHeartbeat(heartbeat);
         return backend.writer(caller)
                 .sendOrCreate(command, backend.deadline(caller))
                 .thenApply(ShareReply::getJoined);

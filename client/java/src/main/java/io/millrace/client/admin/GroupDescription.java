@@ -34,6 +34,8 @@ public record GroupDescription(
      * @param assignment the partitions that the member may consume
      * @param revoking the partitions that the member must release
      * @param disconnected whether this is a static member that has left and is expected to rejoin
+     * @param clientId the name that the member's client gave itself, possibly empty
+     * @param clientHost the IP address from which the member has joined; empty if it is unknown
      */
     public record MemberDescription(
             String memberId,
@@ -41,7 +43,29 @@ public record GroupDescription(
             String rack,
             List<TopicPartition> assignment,
             List<TopicPartition> revoking,
-            boolean disconnected) {}
+            boolean disconnected,
+            String clientId,
+            String clientHost) {
+        /**
+         * Creates the description of a member whose client is unknown.
+         *
+         * @param memberId the id of the member
+         * @param instanceId the instance id of a static member
+         * @param rack the member's rack
+         * @param assignment the partitions that the member may consume
+         * @param revoking the partitions that the member must release
+         * @param disconnected whether this is a static member that has left
+         */
+        public MemberDescription(
+                String memberId,
+                String instanceId,
+                String rack,
+                List<TopicPartition> assignment,
+                List<TopicPartition> revoking,
+                boolean disconnected) {
+            this(memberId, instanceId, rack, assignment, revoking, disconnected, "", "");
+        }
+    }
 
     /**
      * A group's progress in a partition that it reads or has read. Immutable.

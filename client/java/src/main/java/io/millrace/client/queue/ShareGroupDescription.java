@@ -57,8 +57,21 @@ public record ShareGroupDescription(
      * @param clientId the name that the consumer gave itself, possibly empty
      * @param topics the subscribed topics
      * @param leased the number of messages that it holds
+     * @param clientHost the consumer's IP address; empty if it is unknown
      */
-    public record Member(String memberId, String clientId, List<String> topics, int leased) {}
+    public record Member(String memberId, String clientId, List<String> topics, int leased, String clientHost) {
+        /**
+         * Creates the description of a consumer whose address is unknown.
+         *
+         * @param memberId the owner of the consumer's leases
+         * @param clientId the name that the consumer gave itself
+         * @param topics the subscribed topics
+         * @param leased the number of messages that it holds
+         */
+        public Member(String memberId, String clientId, List<String> topics, int leased) {
+            this(memberId, clientId, topics, leased, "");
+        }
+    }
 
     /**
      * The progress of the group in one partition.

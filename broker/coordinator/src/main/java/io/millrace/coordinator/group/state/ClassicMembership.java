@@ -157,7 +157,7 @@ final class ClassicMembership {
                     .build();
             members.put(
                     member.getId(),
-                    Member.joining(settings, group.getGeneration(), Optional.of(client))
+                    Member.joining(settings, group.getGeneration(), Optional.of(client), Optional.empty())
                             .withOwned(owned, new TreeMap<>(), group.getGeneration()));
         }
         return members;

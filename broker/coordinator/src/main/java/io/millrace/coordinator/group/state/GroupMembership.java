@@ -4,6 +4,7 @@ import static io.millrace.coordinator.group.state.GroupMessages.rejected;
 
 import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredClient;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
@@ -190,6 +191,7 @@ final class GroupMembership {
                 heartbeat.getMemberId(),
                 MemberSettings.of(heartbeat.getSettings()),
                 Optional.empty(),
+                heartbeat.hasClient() ? Optional.of(heartbeat.getClient()) : Optional.empty(),
                 decision);
         if (problem.isPresent()) {
             return rejected(problem.get());
@@ -227,6 +229,7 @@ final class GroupMembership {
             String memberId,
             MemberSettings membership,
             Optional<StoredKafkaConsumer> kafkaConsumer,
+            Optional<StoredClient> nativeClient,
             DecisionBuilder decision) {
         Optional<ApiError> problem = validate(membership, membership);
         if (problem.isPresent()) {
@@ -243,7 +246,7 @@ final class GroupMembership {
             return Optional.of(new GroupError.GroupFull(name, limits.membersMax()));
         }
         long epoch = decision.newEpoch(name);
-        Member member = Member.joining(membership, epoch, kafkaConsumer);
+        Member member = Member.joining(membership, epoch, kafkaConsumer, nativeClient);
         if (previousInstance.isPresent()) {
             // Keep the targets unchanged, so that the other members are not affected.
             member = member.withTarget(previousInstance.get().getValue().target());

@@ -112,6 +112,7 @@ final class KafkaConsumerMembership {
                         .setClientId(heartbeat.getClientId())
                         .setClientHost(heartbeat.getClient().getHost())
                         .build()),
+                Optional.empty(),
                 decision);
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.StoredClient;
 import io.millrace.coordinator.format.StoredGrant;
 import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.format.StoredMember;
@@ -31,6 +32,7 @@ import java.util.TreeSet;
  *     its grant
  * @param temporarilyLeft whether this static member has left temporarily; it keeps its target and owns nothing
  * @param kafkaConsumer present if the member uses Kafka's consumer protocol (KIP-848) instead of Millrace's
+ * @param nativeClient the client that has joined with Millrace's protocol, if it is known
  */
 public record Member(
         MemberSettings settings,
@@ -39,7 +41,8 @@ public record Member(
         List<HeldPartition> owned,
         List<HeldPartition> revoking,
         boolean temporarilyLeft,
-        Optional<StoredKafkaConsumer> kafkaConsumer) {
+        Optional<StoredKafkaConsumer> kafkaConsumer,
+        Optional<StoredClient> nativeClient) {
 
     /**
      * A partition that a member holds.
@@ -72,7 +75,8 @@ public record Member(
                 stored.getOwnedList().stream().map(HeldPartition::of).toList(),
                 stored.getRevokingList().stream().map(HeldPartition::of).toList(),
                 stored.getTemporarilyLeft(),
-                stored.hasKafkaConsumer() ? Optional.of(stored.getKafkaConsumer()) : Optional.empty());
+                stored.hasKafkaConsumer() ? Optional.of(stored.getKafkaConsumer()) : Optional.empty(),
+                stored.hasNativeClient() ? Optional.of(stored.getNativeClient()) : Optional.empty());
     }
 
     public static SortedMap<String, Member> byId(List<StoredMember> stored) {
@@ -90,23 +94,36 @@ public record Member(
         owned.forEach(held -> stored.addOwned(held.toStored()));
         revoking.forEach(held -> stored.addRevoking(held.toStored()));
         kafkaConsumer.ifPresent(stored::setKafkaConsumer);
+        nativeClient.ifPresent(stored::setNativeClient);
         return stored.build();
     }
 
-    static Member joining(MemberSettings settings, long epoch, Optional<StoredKafkaConsumer> kafkaConsumer) {
-        return new Member(settings, epoch, Collections.emptySortedSet(), List.of(), List.of(), false, kafkaConsumer);
+    static Member joining(
+            MemberSettings settings,
+            long epoch,
+            Optional<StoredKafkaConsumer> kafkaConsumer,
+            Optional<StoredClient> nativeClient) {
+        return new Member(
+                settings,
+                epoch,
+                Collections.emptySortedSet(),
+                List.of(),
+                List.of(),
+                false,
+                kafkaConsumer,
+                nativeClient);
     }
 
     Member with(MemberSettings changed) {
-        return new Member(changed, epoch, target, owned, revoking, temporarilyLeft, kafkaConsumer);
+        return new Member(changed, epoch, target, owned, revoking, temporarilyLeft, kafkaConsumer, nativeClient);
     }
 
     Member withTarget(SortedSet<PartitionKey> changed) {
-        return new Member(settings, epoch, changed, owned, revoking, temporarilyLeft, kafkaConsumer);
+        return new Member(settings, epoch, changed, owned, revoking, temporarilyLeft, kafkaConsumer, nativeClient);
     }
 
     Member leftTemporarily() {
-        return new Member(settings, epoch, target, List.of(), List.of(), true, kafkaConsumer);
+        return new Member(settings, epoch, target, List.of(), List.of(), true, kafkaConsumer, nativeClient);
     }
 
     /** Returns a copy with a new assignment and epoch. */
@@ -114,11 +131,13 @@ public record Member(
         Optional<StoredKafkaConsumer> consumer = kafkaConsumer.map(known -> newEpoch == epoch
                 ? known
                 : known.toBuilder().setPreviousEpoch(epoch).build());
-        return new Member(settings, newEpoch, target, toList(changed), toList(toRevoke), temporarilyLeft, consumer);
+        return new Member(
+                settings, newEpoch, target, toList(changed), toList(toRevoke), temporarilyLeft, consumer, nativeClient);
     }
 
     Member withRevoking(SortedMap<PartitionKey, Long> remaining) {
-        return new Member(settings, epoch, target, owned, toList(remaining), temporarilyLeft, kafkaConsumer);
+        return new Member(
+                settings, epoch, target, owned, toList(remaining), temporarilyLeft, kafkaConsumer, nativeClient);
     }
 
     public SortedMap<PartitionKey, Long> ownedSince() {
@@ -143,6 +162,22 @@ public record Member(
 
     long heapBytes() {
         return heapBytes(settings.topics()) + 128L * target.size();
+    }
+
+    /** Returns the client id in any protocol, or an empty string. */
+    public String clientId() {
+        return kafkaConsumer
+                .map(StoredKafkaConsumer::getClientId)
+                .or(() -> nativeClient.map(StoredClient::getId))
+                .orElse("");
+    }
+
+    /** Returns the IP address from which the member has joined, or an empty string. */
+    public String clientHost() {
+        return kafkaConsumer
+                .map(StoredKafkaConsumer::getClientHost)
+                .or(() -> nativeClient.map(StoredClient::getHost))
+                .orElse("");
     }
 
     boolean isKafkaConsumer() {

@@ -110,6 +110,22 @@ class GroupStateMachineTest {
     }
 
     @Test
+    void clientOfAMemberSurvivesARebalanceAndAFailover() {
+        var join = GroupFixtures.heartbeat(G, "a", 0, Optional.of(of("t")), Set.of()).toBuilder();
+        join.getHeartbeatBuilder().getClientBuilder().setId("billing").setHost("10.0.0.1");
+        handle(join.build());
+        join("b", of("t"));
+        machine = newMachine();
+
+        assertThat(handle(GroupCommand.newBuilder().setDescribe(G).build())
+                        .getDescribed()
+                        .getMembersList())
+                .map(Member::of)
+                .map(member -> member.clientId() + "@" + member.clientHost())
+                .containsExactly("billing@10.0.0.1", "@");
+    }
+
+    @Test
     void retentionOfCopiedOffsetsStartsAtThePromotion() {
         machine.metadataChanged(Roles.of(Kind.STANDBY, 0), now);
         commit("", 0, 0, 5, false);

@@ -15,6 +15,8 @@ import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.common.dispatch.ClientDispatchers;
 import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.RequestError;
+import io.millrace.protocol.ClientIdHeader;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
@@ -196,6 +198,16 @@ public final class GrpcServer implements ClientProtocol {
         return caller.withRoleVersion(access.requireRoleVersion(caller, version).version());
     }
 
+    private static RequestContext withClientId(HttpRequest request, RequestContext caller) {
+        String id = request.getHeader(ClientIdHeader.NAME)
+                .map(header -> header.value())
+                .orElse("");
+        if (!id.isEmpty() && !ClientIdHeader.isValid(id)) {
+            throw new RequestError.InvalidRequest(ClientIdHeader.NAME, ClientIdHeader.RULE).asException();
+        }
+        return caller.withGrpcClientId(id);
+    }
+
     private static GrpcTransport.Options transportOptions(ActorSystem<?> system, LiveSettings live, Apis apis) {
         return new GrpcTransport.Options(
                 live.get().requestBytesMax(),
@@ -218,7 +230,8 @@ public final class GrpcServer implements ClientProtocol {
     private GrpcMethod methodOf(MethodDescriptor method, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
         boolean carriesRecords = RECORD_METHODS.contains(method.getName());
         return GrpcMethod.of(method, carriesRecords, (request, caller, memory, callEnded) -> {
-            HttpRequest identified = CallContexts.attach(request, withRoleVersion(request, caller), callEnded);
+            HttpRequest identified =
+                    CallContexts.attach(request, withClientId(request, withRoleVersion(request, caller)), callEnded);
             return handler.apply(carriesRecords ? accounts.open(identified, caller, memory, callEnded) : identified);
         });
     }

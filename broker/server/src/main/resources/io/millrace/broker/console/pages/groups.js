@@ -39,6 +39,8 @@ function Group({ group }) {
         <${Card} title="Members">
           <${Table} rows=${members} empty="No consumer is connected." columns=${[
             ['Member', one => one.memberId],
+            ['Client', one => one.clientId],
+            ['Host', one => one.clientHost],
             ['Subscription', one => one.subscription.pattern || one.subscription.topics],
             ['Partitions', one => one.assignment.length],
             ['Revoking', one => one.revoking.length],

@@ -124,6 +124,7 @@ const Progress = ({ members, partitions }) => html`
     <${Table} rows=${members} empty="No consumer is connected." columns=${[
       ['Member', one => one.memberId],
       ['Client', one => one.clientId],
+      ['Host', one => one.clientHost],
       ['Topics', one => one.topics],
       ['In flight', one => one.leased, count],
     ]} />

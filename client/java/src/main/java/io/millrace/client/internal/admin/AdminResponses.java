@@ -300,7 +300,9 @@ final class AdminResponses {
                                 member.getSubscription().getRack(),
                                 partitions(member.getAssignmentList()),
                                 partitions(member.getRevokingList()),
-                                member.getTemporarilyLeft()))
+                                member.getTemporarilyLeft(),
+                                member.getClientId(),
+                                member.getClientHost()))
                         .toList(),
                 response.getPartitionsList().stream()
                         .map(partition -> new GroupDescription.PartitionProgress(

@@ -52,7 +52,8 @@ public final class QueueResponses {
                                 member.getMemberId(),
                                 member.getClientId(),
                                 List.copyOf(member.getTopicsList()),
-                                member.getLeased()))
+                                member.getLeased(),
+                                member.getClientHost()))
                         .toList(),
                 group.getPartitionsList().stream()
                         .map(partition -> new ShareGroupDescription.Progress(

@@ -8,7 +8,6 @@ import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.RequestError;
 import io.millrace.requests.Apis;
 import io.millrace.requests.group.GroupRequestValidator;
-import io.millrace.requests.share.ShareApi;
 import io.millrace.requests.share.ShareSubscriber;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
@@ -108,10 +107,10 @@ final class ShareHeartbeatHandler {
     /** Returns the assignment unless it equals {@code assigned}, which the member already has. */
     private CompletionStage<ShareGroupHeartbeatResponseData> subscribe(
             ShareSubscriber subscriber, String rack, @Nullable Map<Long, Integer> assigned, KafkaRequest request) {
-        String host = "/" + request.clientAddress().getAddress().getHostAddress();
+
         return apis.queues()
                 .shares()
-                .kafkaHeartbeat(subscriber, new ShareApi.KafkaClient(host, rack), request.context())
+                .kafkaHeartbeat(subscriber, rack, request.context())
                 .thenApply(intervalMillis -> {
                     Map<Long, Integer> partitionCounts = new TreeMap<>();
                     subscriber.topics().forEach(name -> apis.metadata()
