@@ -1,8 +1,10 @@
 package io.millrace.client;
 
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.stub.MetadataUtils;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.RouteAdmin;
@@ -61,6 +63,7 @@ import io.millrace.client.scheduler.Scheduler;
 import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.Serializer;
 import io.millrace.client.tracing.Tracing;
+import io.millrace.protocol.ClientIdHeader;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -94,6 +97,7 @@ public final class MillraceClient implements AutoCloseable {
     private final Timers timers;
     private final RandomGenerator random;
     private final RetryingCaller caller;
+    private final DefaultScheduler scheduler;
     private final Runnable onClose;
     /** The open producers and consumers, which {@link #close} closes. */
     private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
@@ -120,6 +124,7 @@ public final class MillraceClient implements AutoCloseable {
         this.connections =
                 new ConnectionPool(channels, settings.transport(), pin, security, executor, timers, random.nextInt());
         this.caller = new RetryingCaller(settings, connections, timers, monitorTimers, random);
+        this.scheduler = new DefaultScheduler(settings, caller, timers);
         this.onClose = onClose;
     }
 
@@ -405,7 +410,7 @@ public final class MillraceClient implements AutoCloseable {
      * @return a scheduler client, which need not be closed
      */
     public Scheduler scheduler() {
-        return new DefaultScheduler(settings, caller, timers);
+        return scheduler;
     }
 
     /**
@@ -479,6 +484,7 @@ public final class MillraceClient implements AutoCloseable {
         queues.forEach(DefaultQueueConsumer::beginClose);
         processors.forEach(DefaultTransactionalProcessor::stop);
         queues.forEach(queue -> steps.add(queue::close));
+        steps.add(scheduler::closeProducers);
         processors.forEach(processor -> steps.add(processor::close));
         transactionalProducers.forEach(producer -> steps.add(producer::close));
         steps.add(() -> consumers.forEach(DefaultConsumer::beginClose));
@@ -755,7 +761,7 @@ public final class MillraceClient implements AutoCloseable {
             ClusterIdPin pin = new ClusterIdPin(clusterId, roleVersion);
             return new MillraceClient(
                     settings,
-                    address -> open(address, executor, pin, security),
+                    address -> open(address, executor, pin, security, settings.clientId()),
                     pin,
                     security,
                     executor,
@@ -770,9 +776,15 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         private static ManagedChannel open(
-                HostPort address, ExecutorService executor, ClusterIdPin pin, ClientSecurity security) {
+                HostPort address,
+                ExecutorService executor,
+                ClusterIdPin pin,
+                ClientSecurity security,
+                String clientId) {
+            Metadata headers = new Metadata();
+            headers.put(Metadata.Key.of(ClientIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER), clientId);
             return security.applyTo(NettyChannelBuilder.forAddress(address.host(), address.port()))
-                    .intercept(pin)
+                    .intercept(pin, MetadataUtils.newAttachHeadersInterceptor(headers))
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())
                     .keepAliveTime(KEEP_ALIVE.toNanos(), TimeUnit.NANOSECONDS)
