@@ -42,8 +42,8 @@ public final class Producers {
     }
 
     /**
-     * Writes any number of records for each element. It keeps the order, so a {@link Committer} may follow. If an element
-     * comes from one of the {@link Consumers}, its records continue its trace.
+     * Writes any number of records for each element. It keeps the order, so a {@link Committer} may follow. If an
+     * element comes from one of the {@link Consumers}, its records continue its trace.
      */
     public static <T> Flow<T, Result<T>, NotUsed> flow(
             MillraceClient client, ProducerSettings settings, Function<T, List<ProducerRecord>> toRecords) {

@@ -20,7 +20,7 @@ public final class TransactionInput implements Iterator<ConsumerRecord> {
     private int end;
 
     /** The number of inputs that had been taken when the last output was matched to an input. */
-    private int answered;
+    private int matched;
 
     TransactionInput(List<ConsumerRecord> records, Duration budget, BooleanSupplier isCancelled) {
         this.records = records;
@@ -57,14 +57,14 @@ public final class TransactionInput implements Iterator<ConsumerRecord> {
     }
 
     /**
-     * Continues the trace of the latest input in an output of a flow. If the flow has taken two inputs without an output
-     * in between, it may filter or work in parallel. The cause of each later output is then unknown.
+     * Continues the trace of the latest input in an output of a flow. If the flow has taken two inputs without an
+     * output in between, it may filter or work in parallel. The cause of each later output is then unknown.
      */
     synchronized ProducerRecord continueTrace(ProducerRecord output) {
-        if (taken == 0 || taken - answered > 1) {
+        if (taken == 0 || taken - matched > 1) {
             return output;
         }
-        answered = taken;
+        matched = taken;
         return output.withTraceOf(records.get(taken - 1));
     }
 }

@@ -23,7 +23,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The thread of a {@link Transactional} source. It runs a flow in each transaction of the client's exactly-once loop. */
+/**
+ * The thread of a {@link Transactional} source. It runs a flow in each transaction of the client's exactly-once loop.
+ */
 final class TransactionWorker extends SourceWorker<Transactional.Commit> implements TransactionStep {
     private final Transactional transactional;
     private final SourceSettings<?, ?> input;

@@ -20,8 +20,8 @@ import java.util.function.Supplier;
  * ends after a sixth of the transaction timeout, so a slow flow commits regularly.
  *
  * <p>A transaction that fails because of an outage or a rebalance is repeated. A failure of the flow aborts the
- * transaction and fails the source. Cancelling the source also aborts, unless the flow has finished. A new run continues
- * after the last commit, so wrap the source in a {@code RestartSource}.
+ * transaction and fails the source. Cancelling the source also aborts, unless the flow has finished. A new run
+ * continues after the last commit, so wrap the source in a {@code RestartSource}.
  *
  * @param system runs the flow of each transaction
  * @param transactionalId unique to this instance of the application, and the same after a restart

@@ -105,7 +105,9 @@ class TopologyTest extends StreamTestBase {
         assertThat(read(output)).containsExactlyInAnyOrder("k0@0=abc", "k1@0=abc");
     }
 
-    /** One input is empty and one is sparse, so neither ever passes a window by its own events. Most shops fall silent. */
+    /**
+     * One input is empty and one is sparse, so neither ever passes a window by its own events. Most shops fall silent.
+     */
     @ParameterizedTest
     @ValueSource(ints = {1, 2})
     @SuppressWarnings("NullAway") // It loses the key's annotation when it infers the type of a function.

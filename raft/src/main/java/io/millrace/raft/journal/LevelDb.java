@@ -37,8 +37,8 @@ final class LevelDb implements AutoCloseable {
     private static final String CORRUPTION = "Corruption";
 
     /**
-     * LevelDB does not report all damage as corruption. A missing manifest is an I/O error, and a table that is too short
-     * or has a wrong magic number is an invalid argument.
+     * LevelDB does not report all damage as corruption. A missing manifest is an I/O error, and a table that is too
+     * short or has a wrong magic number is an invalid argument.
      */
     private static final List<String> DAMAGE_MESSAGES =
             List.of(CORRUPTION, "No such file or directory", "Invalid argument");

@@ -182,7 +182,7 @@ class WorkQueueTest {
     @Test
     void unknownTopicAndInvalidSettingAreReported() {
         try (MillraceClient tool =
-                cluster.clientBuilder().firstContactTimeout(WAIT).build()) {
+                CLUSTER.clientBuilder().firstContactTimeout(WAIT).build()) {
             assertThatThrownBy(() -> tool.queue("invalid", "missing").process(message -> {}))
                     .isInstanceOfSatisfying(MillraceException.class, e -> assertThat(e.errorCode())
                             .isEqualTo(ErrorCode.UNKNOWN_TOPIC));

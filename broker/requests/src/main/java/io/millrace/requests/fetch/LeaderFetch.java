@@ -298,7 +298,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             return memory.isFull();
         }
 
-        /** A refused read also uses up the window, so that the remaining partitions are not loaded in vain. */
+        /** A refused read also uses up the window, so that the remaining partitions are not loaded needlessly. */
         private int count(ReadMemory.Gate gate, int limit) {
             int bytes = gate.foundBytes();
             if (bytes > 0) {

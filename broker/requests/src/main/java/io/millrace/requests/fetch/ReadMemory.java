@@ -92,7 +92,7 @@ final class ReadMemory {
     /**
      * Reserves the budget of an attempt, and returns its size, which may be less than requested.
      *
-     * @param expectedBytes the likely size of a first batch, or 0. With less memory, it would be loaded in vain.
+     * @param expectedBytes the likely size of a first batch, or 0. With less memory, it would be loaded twice.
      * @throws ApiException if the attempt must wait
      */
     synchronized int reserve(int requested, int expectedBytes) {

@@ -514,7 +514,8 @@ public final class InspectionApi {
     }
 
     /**
-     * Returns the host of the controller singleton, and the sharded replicas of the topics that the caller may describe.
+     * Returns the host of the controller singleton, and the sharded replicas of the topics that the caller may
+     * describe.
      *
      * @param entityTypes selects the brokers, by the name of their entity type
      */

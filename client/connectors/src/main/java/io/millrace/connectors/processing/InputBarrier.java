@@ -16,8 +16,8 @@ import java.util.OptionalLong;
  * keys all go to other partitions, would keep every window open. Pure, and not thread-safe.
  *
  * <p>The barrier follows the records through the topics. It notes the end offsets of the first stage, and waits until
- * the group has processed them, and has emitted the windows that they close. All their output is then in the next stage,
- * for which it does the same. The last stage is the task's own partition.
+ * the group has processed them, and has emitted the windows that they close. All their output is then in the next
+ * stage, for which it does the same. The last stage is the task's own partition.
  */
 final class InputBarrier {
     private final Deque<List<TopicPartition>> stages;

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A window closes when all inputs of its task have passed it. A partition of the application's topic is a single
  * input. After {@code groupBy}, each partition of the source topic is one input, which passes a window with an event or
- * with an {@link InputBarrier}. After a second {@code groupBy}, the events are in no order, so only barriers close windows.
+ * with an {@link InputBarrier}. After a second {@code groupBy}, the events are in no order, so only barriers close
+ * windows.
  *
  * <p>The tasks before and after a {@code groupBy} also learn the highest event time of their topic's other partitions.
  * Otherwise the last window of a quiet key would stay open, and its result would be late for the next aggregation.

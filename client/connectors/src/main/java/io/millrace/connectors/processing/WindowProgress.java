@@ -9,8 +9,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The progress of one aggregation in one task. A task commits it as the metadata of its offset, where the tasks of other
- * instances can read it.
+ * The progress of one aggregation in one task. A task commits it as the metadata of its offset, where the tasks of
+ * other instances can read it.
  *
  * @param highestTimeMillis the highest event time that the task knows of
  * @param nextCloseMillis the event time that closes its oldest window, or {@link #NEVER}

@@ -75,8 +75,8 @@ public interface Admin {
     TopicDescription createTopic(NewTopic newTopic);
 
     /**
-     * Creates a topic unless it already exists. An existing topic keeps its partitions and settings, and the caller then
-     * needs no permission to create it.
+     * Creates a topic unless it already exists. An existing topic keeps its partitions and settings, and the caller
+     * then needs no permission to create it.
      *
      * @param topic the topic to create
      * @return the new or the existing topic

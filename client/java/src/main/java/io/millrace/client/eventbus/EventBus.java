@@ -165,9 +165,9 @@ public final class EventBus implements AutoCloseable {
      * @param topic an existing topic
      * @param type a concrete class, or a sealed type to receive all of its subtypes
      * @param handler the handler
-     * @return a future that completes when the subscription is live, so not during an outage or while the topic does not
-     *     exist. If it fails with a {@link MillraceException}, the topic's handlers are removed and can be subscribed
-     *     again
+     * @return a future that completes when the subscription is live, so not during an outage or while the topic does
+     *     not exist. If it fails with a {@link MillraceException}, the topic's handlers are removed and can be
+     *     subscribed again
      * @throws IllegalArgumentException if a type is abstract but not sealed, or two types have the same name
      * @throws IllegalStateException if the type already has a handler on this topic
      */

@@ -40,8 +40,9 @@ public final class JsonSerde<T> implements Serde<T> {
     }
 
     /**
-     * Creates the default mapper. It ignores unknown properties, so that producers can add fields, and it rejects content
-     * after the JSON value. It writes {@code java.time} values in ISO 8601, and an empty {@code Optional} as null.
+     * Creates the default mapper. It ignores unknown properties, so that producers can add fields, and it rejects
+     * content after the JSON value. It writes {@code java.time} values in ISO 8601, and an empty {@code Optional} as
+     * null.
      *
      * @return a new mapper, which the caller may configure further
      */

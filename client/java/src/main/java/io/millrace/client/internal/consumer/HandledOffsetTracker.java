@@ -199,8 +199,8 @@ final class HandledOffsetTracker {
     }
 
     /**
-     * Starts no more handlers for a partition, and returns whether none is running. The queued records stay in progress,
-     * so that the final commit does not pass them.
+     * Starts no more handlers for a partition, and returns whether none is running. The queued records stay in
+     * progress, so that the final commit does not pass them.
      */
     synchronized boolean tryRevoke(TopicPartition partition) {
         Progress progress = partitions.get(partition);

@@ -33,7 +33,8 @@ public final class Futures {
     }
 
     /**
-     * Waits until a future is done, whether it succeeds or fails. An interrupt does not end the wait, and stays pending.
+     * Waits until a future is done, whether it succeeds or fails. An interrupt does not end the wait, and stays
+     * pending.
      *
      * @return false after the timeout
      */

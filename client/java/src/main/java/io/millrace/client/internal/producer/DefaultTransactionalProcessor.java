@@ -178,7 +178,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         Map<TopicPartition, Long> positions = new HashMap<>();
         consumer.assignment()
                 .forEach(partition -> consumer.position(partition).ifPresent(next -> positions.put(partition, next)));
-        // Commit unchanged offsets too. The coordinator checks who owns a partition only when its offset is committed.
+        // Commit unchanged offsets too. The coordinator checks a partition's owner only with its offset.
         if (step.prepare(positions.keySet())) {
             committed.clear();
         }
@@ -269,13 +269,14 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
 
     /** A missing input counts as an outage. If it was deleted, the group is about to revoke its partitions. */
     private boolean isOutage(MillraceException failure) {
-        return failure.errorCode() == ErrorCode.TRANSACTION_ABORTABLE
-                        && failure.getCause() instanceof MillraceException cause
-                ? isOutage(cause)
-                : RetryRules.isOutage(failure)
-                        || failure.errorCode() == ErrorCode.BUFFER_FULL
-                        || (failure.errorCode() == ErrorCode.UNKNOWN_TOPIC
-                                && topics.contains(failure.metadata().getOrDefault("topic", "")));
+        if (failure.errorCode() == ErrorCode.TRANSACTION_ABORTABLE
+                && failure.getCause() instanceof MillraceException cause) {
+            return isOutage(cause);
+        }
+        return RetryRules.isOutage(failure)
+                || failure.errorCode() == ErrorCode.BUFFER_FULL
+                || (failure.errorCode() == ErrorCode.UNKNOWN_TOPIC
+                        && topics.contains(failure.metadata().getOrDefault("topic", "")));
     }
 
     private static boolean isTransient(MillraceException failure) {

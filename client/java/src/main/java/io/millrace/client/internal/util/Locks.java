@@ -9,8 +9,8 @@ public final class Locks {
     private Locks() {}
 
     /**
-     * Acquires a lock, or returns false after the timeout. An interrupt does not end the wait and stays pending, because
-     * an application often closes its clients on a thread that was interrupted.
+     * Acquires a lock, or returns false after the timeout. An interrupt does not end the wait and stays pending,
+     * because an application often closes its clients on a thread that was interrupted.
      */
     public static boolean tryLock(Lock lock, Duration timeout) {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();

@@ -62,7 +62,9 @@ class DefaultQueueConsumerTest {
             RetryPolicy.DEFAULT,
             "",
             Transport.GRPC,
-            Tracing.NONE, "test", Duration.ofSeconds(30));
+            Tracing.NONE,
+            "test",
+            Duration.ofSeconds(30));
 
     private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
     private final ManualTimers timers = new ManualTimers();
