@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** A rolling upgrade from 2.0.0, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
+/** A rolling upgrade from 2.1.0, a rollback and a second upgrade, under the audited workloads of {@code bin/chaos}. */
 final class RollingUpgrade {
     private static final int PARTITIONS = 3;
     private static final int RECORDS_PER_SECOND = 12;
@@ -27,11 +27,9 @@ final class RollingUpgrade {
     /** The default rates saturate two cores, and a broker then takes a minute to restart. */
     private static final Duration BURST_INTERVAL = Duration.ofSeconds(2);
 
-    private static final String NEEDS_LEVEL_3 = "feature level 3, but the cluster has level 2";
     private static final String SET_PRIORITY =
             "queue configure ranked --config priority=key=='urgent'?9:0 --config priority.strict=true";
     private static final String SET_QUOTA = "quota set --client-id importer --request-percentage 50";
-    private static final String RESUME = "standby resume --dry-run";
 
     private final UpgradedCluster cluster;
     private final List<String> addresses;
@@ -64,8 +62,10 @@ final class RollingUpgrade {
 
             // Each build must then continue the other's manifests in the object store.
             cluster.useLevel2(Load.topic());
+            cluster.expect(0, "urgent", SET_PRIORITY);
             upgradeTwice(load);
-            useLevel3();
+            cluster.raiseLevel();
+            checkPriorities();
 
             transfers.stopFaultsAndInput();
             queues.stopInput();
@@ -140,20 +140,13 @@ final class RollingUpgrade {
 
     private void checkMixedCluster(int newBroker) throws Exception {
         String through = " -b " + addresses.get(newBroker - 1);
-        cluster.expect(1, "supports levels 1 to 2", "cluster features upgrade --level 3" + through);
-        cluster.expect(1, NEEDS_LEVEL_3, SET_QUOTA + through);
+        cluster.expect(1, "supports levels 1 to 3", "cluster features upgrade --level 4" + through);
+        cluster.expect(0, "importer", SET_QUOTA + through);
         cluster.expect(0, "{\"amount\":250}", "consume payments --from-beginning --until-end" + through);
-        // Level 3 adds fields to a quota, which the old build would refuse in the metadata log.
-        cluster.expect(0, "", "quota set user" + newBroker + " --produce 1MiB" + through);
     }
 
-    private void useLevel3() throws Exception {
-        cluster.expect(1, NEEDS_LEVEL_3, SET_PRIORITY);
-        cluster.expect(1, NEEDS_LEVEL_3, RESUME);
-        cluster.raiseLevel();
-        cluster.expect(0, "importer", SET_QUOTA);
-        cluster.expect(0, "would accept writes", RESUME);
-        cluster.expect(0, "urgent", SET_PRIORITY);
+    /** Uses a group that the old build has configured. */
+    private void checkPriorities() {
 
         cluster.client.admin().createTopic("ranked", 1, 3);
         try (Producer producer = cluster.client.newProducer()) {

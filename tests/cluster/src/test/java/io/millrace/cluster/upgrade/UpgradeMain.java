@@ -20,7 +20,7 @@ final class UpgradeMain {
             System.exit(1);
         });
         Path directory = Path.of(arguments[2]);
-        int oldLevel = arguments[0].equals("full-stop") ? 1 : 2;
+        int oldLevel = arguments[0].equals("full-stop") ? 1 : 3;
         UpgradedCluster cluster = new UpgradedCluster(directory, Path.of(arguments[1]), oldLevel);
         switch (arguments[0]) {
             case "full-stop" -> new FullStopUpgrade(cluster).run();
