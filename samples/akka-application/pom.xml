@@ -25,7 +25,17 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
-      <!-- Akka Management asks for 10.5.0, and all modules of Akka HTTP must have one version. -->
+      <!-- Akka Management asks for an older Akka HTTP, whose modules must all have one version. -->
+      <dependency>
+        <groupId>com.typesafe.akka</groupId>
+        <artifactId>akka-http_2.13</artifactId>
+        <version>10.5.3</version>
+      </dependency>
+      <dependency>
+        <groupId>com.typesafe.akka</groupId>
+        <artifactId>akka-http-core_2.13</artifactId>
+        <version>10.5.3</version>
+      </dependency>
       <dependency>
         <groupId>com.typesafe.akka</groupId>
         <artifactId>akka-http-spray-json_2.13</artifactId>

@@ -62,6 +62,12 @@ abstract class SourceWorker<T> implements Control {
         thread.start();
     }
 
+    /** Fails a source whose clients are closed, but whose thread is blocked in code of the application. */
+    final void abandon(Throwable cause) {
+        output.endNow(cause);
+        closed.complete(Done.done());
+    }
+
     /** Sets the action that ends the worker's current wait. */
     final void wakeWith(Runnable action) {
         wakeup = action;

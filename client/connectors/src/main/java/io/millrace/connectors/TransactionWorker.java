@@ -7,6 +7,7 @@ import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.producer.DefaultTransactionalProcessor;
 import io.millrace.client.internal.producer.TransactionStep;
+import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.tracing.Tracing;
@@ -20,6 +21,7 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * The thread of a {@link Transactional} source. It runs a flow in each transaction of the client's exactly-once loop.
  */
 final class TransactionWorker extends SourceWorker<Transactional.Commit> implements TransactionStep {
+    /** How long the source's thread gets to report its own result after the loop is closed. */
+    private static final Duration INTERRUPT_GRACE = Duration.ofSeconds(5);
+
     private final Transactional transactional;
     private final SourceSettings<?, ?> input;
     private final List<String> topics;
@@ -50,15 +55,28 @@ final class TransactionWorker extends SourceWorker<Transactional.Commit> impleme
         try (var loop = (DefaultTransactionalProcessor) input.client()
                 .transactionalProcessor(
                         transactional.transactionalId(), input.consumer(), topics, transactional.settings())) {
+            var stopping = new CompletableFuture<Boolean>();
+            var unused = stopping.thenRun(() -> ClientThreads.named("millrace-source-close")
+                    .newThread(() -> close(loop))
+                    .start());
             wakeWith(() -> {
                 if (isStopping()) {
                     loop.stop();
+                    stopping.complete(true);
                 } else {
                     loop.wakeup();
                 }
             });
             wake(); // The source may have been stopped already.
             loop.runStep(this);
+        }
+    }
+
+    /** Runs on another thread, because a processor may block the source's own. */
+    private void close(DefaultTransactionalProcessor loop) {
+        loop.close();
+        if (!Futures.awaitDone(isShutdown().toCompletableFuture(), INTERRUPT_GRACE)) {
+            abandon(new TimeoutException("The processor of " + topics + " has not returned within shutdownTimeout"));
         }
     }
 

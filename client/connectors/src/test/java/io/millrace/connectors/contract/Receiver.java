@@ -25,6 +25,7 @@ import io.millrace.connectors.DrainingControl;
 import io.millrace.connectors.SourceSettings;
 import io.millrace.connectors.Subscription;
 import io.millrace.connectors.Transactional;
+import io.millrace.connectors.processing.Topology;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.List;
@@ -51,7 +52,8 @@ enum Receiver {
     COMMITTABLE_SOURCE,
     PARTITIONED_SOURCE,
     QUEUE_SOURCE,
-    TRANSACTIONAL_SOURCE;
+    TRANSACTIONAL_SOURCE,
+    TOPOLOGY;
 
     record Event(int number) {}
 
@@ -103,6 +105,7 @@ enum Receiver {
     }
 
     /** Subscribes to a topic, in the group of the same name. */
+    @SuppressWarnings("NullAway") // It loses the annotation of a topology's key when it infers a function's type.
     Running start(MillraceClient client, String topic, Duration shutdownTimeout, IntConsumer handler) {
         var group = ConsumerSettings.DEFAULT.withGroup(topic);
         var queue = QueueSettings.DEFAULT.withShutdownTimeout(shutdownTimeout).withPrefetch(20);
@@ -176,6 +179,19 @@ enum Receiver {
                                 .mapAsync(1, message -> handle(handler, message.record(), message)),
                         Committer.ackSink(),
                         shutdownTimeout);
+            case TOPOLOGY -> {
+                Topology topology = new Topology(topic);
+                topology.stream(topic, Serdes.bytes(), Serdes.bytes())
+                        .filter((key, value) -> {
+                            handler.accept(number(Bytes.wrap(value)));
+                            return true;
+                        })
+                        .to("output", Serdes.bytes());
+                yield run(
+                        topology.source(client, new Transactional(SYSTEM, transactionalId, TRANSACTIONS), group),
+                        Sink.ignore(),
+                        shutdownTimeout);
+            }
             case TRANSACTIONAL_SOURCE -> {
                 var flow = Flow.<TypedRecord<String, String>>create()
                         .mapAsync(1, record -> handle(handler, record, output));

@@ -8,7 +8,8 @@ public final class CompressionUnavailableException extends RuntimeException {
         super(
                 "cannot load the " + compression + " library (" + cause + "). It is unpacked into java.io.tmpdir ("
                         + System.getProperty("java.io.tmpdir") + "), which must be writable and not mounted noexec."
-                        + " Start Java with -Djava.io.tmpdir=DIRECTORY to use another directory",
+                        + " Start Java with -Djava.io.tmpdir=DIRECTORY to use another directory."
+                        + " After a NoSuchMethodError, exclude the older version that another dependency brings",
                 cause);
     }
 }

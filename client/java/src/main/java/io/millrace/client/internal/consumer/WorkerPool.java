@@ -168,6 +168,7 @@ final class WorkerPool implements AutoCloseable {
             handler.handle(record);
         } finally {
             activeHandlers.decrementAndGet();
+            Thread.interrupted(); // A flag that the handler has left set would end this worker.
         }
     }
 

@@ -167,7 +167,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
             // The transaction is known not to be committed. A partition that was lost is dropped by the next poll.
             firstOffsets(records).forEach(consumer::seek);
             step.release(consumer.assignment());
-            sizer.onAborted();
+            sizer.onAborted(records.size());
             backOff();
         }
     }
@@ -336,7 +336,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
                 // The producer is closed first. A handler that swallows the interrupt could otherwise commit half its
                 // work.
                 LOG.warn(
-                        "Interrupting a handler of {} that has not returned within {} ms (shutdownTimeout)",
+                        "Interrupting a transaction on {} that has not ended within {} ms (shutdownTimeout)",
                         topics,
                         settings.shutdownTimeout().toMillis());
                 Objects.requireNonNull(runner).interrupt();

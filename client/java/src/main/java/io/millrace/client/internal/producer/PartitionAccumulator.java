@@ -29,6 +29,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The unacknowledged records of one partition, in send order. It groups them into batches and sends those. Several
@@ -70,6 +72,8 @@ final class PartitionAccumulator {
     /** A record for which buffer space has been reserved. */
     record PendingRecord(ProducerRecord record, int bufferBytes, SendCallback callback) {}
 
+    private static final Logger LOG = LoggerFactory.getLogger(PartitionAccumulator.class);
+    private static final long BLOCKED_CALLBACK_SECONDS = 10;
     private static final long NO_ID = -1;
     private static final Duration RESPONSE_MARGIN = Duration.ofSeconds(1);
 
@@ -103,6 +107,7 @@ final class PartitionAccumulator {
 
     private long recordsAppended;
     private long recordsDone;
+    private boolean isWatchingCallback;
     /** Records up to this count are sent without lingering. */
     private long flushUntilRecord;
     /** The batch that is waiting for a producer id. Once the id arrives, it is sent before any other batch. */
@@ -536,6 +541,7 @@ final class PartitionAccumulator {
     private void finishSend(Runnable callback) {
         synchronized (this) {
             callback.run();
+            watchCallback();
         }
         if (Thread.currentThread() == sendingThread) { // the send completed synchronously
             caller.executor().execute(this::sendAndComplete);
@@ -545,6 +551,33 @@ final class PartitionAccumulator {
     }
 
     // ---------------------------------------------------------------------------------------------------- completions
+
+    /** Warns if a result has to wait long for a running callback, which may be waiting for that very result. */
+    private void watchCallback() {
+        Thread thread = callbackThread;
+        if (thread == null || isWatchingCallback) {
+            return;
+        }
+        isWatchingCallback = true;
+        long doneBefore = recordsDone;
+        CompletableFuture.delayedExecutor(BLOCKED_CALLBACK_SECONDS, TimeUnit.SECONDS, Runnable::run)
+                .execute(() -> {
+                    synchronized (this) {
+                        isWatchingCallback = false;
+                        if (recordsDone == doneBefore) {
+                            LOG.warn(
+                                    "A send callback on thread {} has blocked the results of {}-{} for {} s."
+                                            + " It must not wait for a send, also not through allOf or a latch",
+                                    thread.getName(),
+                                    topic,
+                                    partition,
+                                    BLOCKED_CALLBACK_SECONDS);
+                        } else if (window.isFirstCompleted()) {
+                            watchCallback();
+                        }
+                    }
+                });
+    }
 
     private @Nullable Runnable nextCompletion() {
         BatchSend completed = window.pollCompleted();

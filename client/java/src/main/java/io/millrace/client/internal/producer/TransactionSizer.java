@@ -17,6 +17,11 @@ final class TransactionSizer {
     private final Duration budget;
     private int records = 1;
 
+    /** The records of an aborted transaction that have yet to be processed again, and the batch limit until then. */
+    private int recordsToRepeat;
+
+    private int repeatLimit;
+
     /** Creates a sizer for transactions that fail after the given time. */
     TransactionSizer(int recordsMax, Duration timeout) {
         this.recordsMax = recordsMax;
@@ -25,7 +30,7 @@ final class TransactionSizer {
 
     /** Returns the number of records for the next transaction, at least 1. */
     int records() {
-        return records;
+        return recordsToRepeat > 0 ? Math.min(records, repeatLimit) : records;
     }
 
     /** Returns how long the processing in one transaction should take. */
@@ -34,13 +39,19 @@ final class TransactionSizer {
     }
 
     void onProcessed(int processed, long elapsedNanos) {
+        recordsToRepeat = Math.max(0, recordsToRepeat - processed);
         double fitting = (double) processed * budget.toNanos() / Math.max(1, elapsedNanos);
         long grown = Math.max(records, (long) processed * GROWTH_FACTOR);
         records = (int) Math.max(1, Math.min(fitting, (double) Math.min(grown, recordsMax)));
     }
 
-    /** Starts again with one record, because the transaction may have failed for its duration. */
-    void onAborted() {
+    /**
+     * Starts again with one record, because the transaction may have timed out. If its first records were fast and the
+     * later ones slow, the size would grow back and time out again. Its records are therefore repeated in smaller batches.
+     */
+    void onAborted(int aborted) {
         records = 1;
+        recordsToRepeat = aborted;
+        repeatLimit = Math.max(1, aborted / SAFETY_FACTOR);
     }
 }

@@ -299,7 +299,8 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             MillraceException cause = closeCause();
             List.copyOf(leased).forEach(delivery -> delivery.abandon(cause));
             buffered.clear();
-            if (handlers != null) {
+            if (handlers != null && !handlers.stopped().isDone()) {
+                LOG.warn("Interrupting the handlers of share group {}: {}", group, cause.getMessage());
                 handlers.interrupt();
             }
             scheduleFlush();

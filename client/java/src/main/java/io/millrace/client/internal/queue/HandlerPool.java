@@ -51,8 +51,6 @@ final class HandlerPool {
     }
 
     void interrupt() {
-        if (!stopped.isDone()) {
-            threads.forEach(Thread::interrupt);
-        }
+        threads.forEach(Thread::interrupt);
     }
 }
