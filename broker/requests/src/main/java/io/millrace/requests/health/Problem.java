@@ -21,7 +21,7 @@ public enum Problem {
             Severity.CRITICAL,
             "Start the metadata voters (millrace cluster voters list). Until a majority of them runs,"
                     + " topics cannot be changed and brokers cannot join. Brokers that are ready keep serving"
-+ " records. A voter that runs may be unable to vote: check its health for REPLICA_LOST_DATA."
+                    + " records. A voter that runs may be unable to vote: check its health for REPLICA_LOST_DATA."
                     + " If the majority is permanently lost, use millrace recover (see docs/guides/recovery.md)."),
     CONTROLLER_FAILOVER(
             Severity.WARNING,
