@@ -178,6 +178,7 @@ class DeleteRecordsTest {
             ActorRef<PartitionCommand> leader = group.awaitLeader(0).leaderRef().orElseThrow();
             group.setSegments(new SegmentPolicy(OptionalLong.of(SMALL_SEGMENT), 60_000));
             group.replica(1).tell(new PartitionControl.ApplyRetention(1_000_000));
+            group.status(1); // The check passes through the supervisor, so a write to the leader could overtake it.
             group.produce(leader, "x");
             group.produce(leader, "x".repeat(SMALL_SEGMENT));
             group.produce(leader, "x");
