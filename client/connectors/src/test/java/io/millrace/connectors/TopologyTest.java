@@ -116,13 +116,13 @@ class TopologyTest extends StreamTestBase {
         long startMillis = BASE_MILLIS / 60_000 * 60_000 - 7_200_000;
         // The events after the first hour close its windows, on both levels.
         write(IntStream.range(0, 3_900)
-                .mapToObj(second -> ProducerRecord.of(input, Bytes.utf8("shop-" + (second < 3_000 ? second % 7 : 0)))
+                .mapToObj(second -> ProducerRecord.of(input, Bytes.utf8("shop-" + (second < 3_000 ? second % 50 : 0)))
                         .withPartition(second == 10 ? 4 : second % 4)
                         .withTimestamp(startMillis + second * 1_000L))
                 .toList());
         var minutes = new TumblingWindows(Duration.ofMinutes(1), Duration.ofSeconds(15));
         var longs = JsonSerde.of(Long.class);
-        Topology topology = new Topology(group);
+        Topology topology = new Topology(group, 150_000); // about a third of what the windows need
         var counts = topology.stream(input, Serdes.string(), Serdes.string())
                 .groupBy("shop", (key, shop) -> shop, Serdes.string(), Serdes.string())
                 .aggregate("count", minutes, longs, 0L, (count, shop) -> count + 1)

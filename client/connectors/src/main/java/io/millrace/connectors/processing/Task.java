@@ -7,6 +7,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -18,7 +19,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The processing of one partition. It collects its output, and performs no I/O. Not thread-safe.
+ * The processing of one partition. It collects its output instead of sending it. Not thread-safe.
  *
  * <p>A window closes when all inputs of its task have passed it. A partition of the application's topic is a single
  * input. After {@code groupBy}, each partition of the source topic is one input, which passes a window with an event or
@@ -193,8 +194,8 @@ final class Task {
         return Objects.requireNonNull(stores.get(aggregation));
     }
 
-    long stateBytes() {
-        return stores.values().stream().mapToLong(WindowStore::sizeBytes).sum();
+    Collection<WindowStore> stores() {
+        return stores.values();
     }
 
     void send(ProducerRecord record) {

@@ -44,11 +44,18 @@ public final class Topology {
     final String applicationId;
     private final Map<String, Task.Plan> plans = new LinkedHashMap<>();
     private final Map<String, InternalTopic> internalTopics = new LinkedHashMap<>();
+    private final long stateBytesMax;
     private boolean sealed;
 
     /** Creates an empty topology. The id is its consumer group and the prefix of its topics. */
     public Topology(String applicationId) {
+        this(applicationId, Runtime.getRuntime().maxMemory() / 2);
+    }
+
+    /** Creates an empty topology whose windows may take this many bytes of heap, instead of half of the heap. */
+    public Topology(String applicationId, long stateBytesMax) {
         this.applicationId = applicationId;
+        this.stateBytesMax = stateBytesMax;
     }
 
     /**
@@ -104,8 +111,8 @@ public final class Topology {
 
     /**
      * Returns a source that creates the internal topics and runs this instance, as described for {@link Transactional}.
-     * It fails with {@link IllegalStateException} if the stored state does not match the topology, or exceeds half of
-     * the heap. The topology cannot be changed afterwards.
+     * It fails with {@link IllegalStateException} if the stored state does not match the topology, or exceeds its
+     * memory limit. The topology cannot be changed afterwards.
      *
      * @throws IllegalArgumentException if the consumer's group is not the application id, or nothing is read
      */
@@ -120,11 +127,7 @@ public final class Topology {
         return transactions.process(
                 new SourceSettings<>(client, Serdes.bytes(), Serdes.bytes(), consumer),
                 List.copyOf(plans.keySet()),
-                () -> new TopologyProcessor(
-                        this,
-                        client,
-                        createTopics(client.admin()),
-                        Runtime.getRuntime().maxMemory() / 2));
+                () -> new TopologyProcessor(this, client, createTopics(client.admin()), stateBytesMax));
     }
 
     /** Returns the input topics and the internal topics by name. */

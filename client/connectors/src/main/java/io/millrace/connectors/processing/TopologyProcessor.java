@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 
 /** One run of a topology. It restores a partition's task when the partition is assigned. Not thread-safe. */
 final class TopologyProcessor implements Transactional.Processor {
@@ -49,7 +50,10 @@ final class TopologyProcessor implements Transactional.Processor {
 
     @Override
     public boolean prepare(Set<TopicPartition> assigned, BooleanSupplier isCancelled) {
-        tasks.keySet().retainAll(assigned); // A task without a position cannot commit, so it must not emit.
+        // A task without a position cannot commit, so it must not emit.
+        release(tasks.keySet().stream()
+                .filter(partition -> !assigned.contains(partition))
+                .collect(Collectors.toSet()));
         assigned.forEach(partition -> taskOf(partition, isCancelled));
         List<Task> dependent =
                 tasks.values().stream().filter(Task::needsGroupProgress).toList();
@@ -103,13 +107,18 @@ final class TopologyProcessor implements Transactional.Processor {
                 record -> taskOf(record.topicPartition(), input::isCancelled).process(record));
         List<ProducerRecord> output = new ArrayList<>();
         tasks.values().forEach(task -> output.addAll(task.flush()));
-        checkStateSize(0);
+        limitHeap(List.of());
         return Source.from(output);
     }
 
     @Override
     public void release(Set<TopicPartition> partitions) {
-        tasks.keySet().removeAll(partitions);
+        for (TopicPartition partition : partitions) {
+            Task task = tasks.remove(partition);
+            if (task != null) {
+                task.stores().forEach(WindowStore::close);
+            }
+        }
     }
 
     /**
@@ -130,18 +139,25 @@ final class TopologyProcessor implements Transactional.Processor {
             fetched.records()
                     .forEach(record -> store.restore(
                             new WindowStore.Change(Objects.requireNonNull(record.key()), record.value())));
-            checkStateSize(store.sizeBytes());
+            limitHeap(List.of(store));
             offset = fetched.nextOffset();
         }
     }
 
-    private void checkStateSize(long restoringBytes) {
-        long bytes = restoringBytes
-                + tasks.values().stream().mapToLong(Task::stateBytes).sum();
-        if (bytes > stateBytesMax) {
-            throw new IllegalStateException(
-                    "The open windows take " + bytes + " bytes, but the limit is half of the heap, " + stateBytesMax
-                            + " bytes. Raise -Xmx, or run more instances");
+    private void limitHeap(List<WindowStore> restoring) {
+        List<WindowStore> stores = new ArrayList<>(restoring);
+        tasks.values().forEach(task -> stores.addAll(task.stores()));
+        if (heapBytes(stores) > stateBytesMax) {
+            stores.forEach(WindowStore::spillWaitingWindows);
         }
+        if (heapBytes(stores) > stateBytesMax) {
+            throw new IllegalStateException(
+                    "The current windows take " + heapBytes(stores) + " bytes, but the limit is " + stateBytesMax
+                            + " bytes (by default half of the heap). Raise -Xmx, or run more instances");
+        }
+    }
+
+    private static long heapBytes(List<WindowStore> stores) {
+        return stores.stream().mapToLong(WindowStore::sizeBytes).sum();
     }
 }

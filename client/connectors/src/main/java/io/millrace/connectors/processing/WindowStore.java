@@ -7,15 +7,13 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The open windows of one aggregation in one partition. Pure, and not thread-safe.
+ * The open windows of one aggregation in one partition. Not thread-safe.
  *
  * <p>In the changelog, an aggregate's key is the window's start (8 bytes) followed by the event's key, and a tombstone
  * closes it. The record with a one-byte key holds the window size, the grace period, the stream time and the next input
@@ -23,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class WindowStore {
     private static final Bytes PROGRESS_KEY = Bytes.wrap(new byte[1]);
-    private static final int ENTRY_OVERHEAD_BYTES = 150;
 
     /** After a backlog, many windows can close at once. Those beyond this go into later transactions. */
     private static final int RESULTS_PER_FLUSH = 10_000;
@@ -37,7 +34,7 @@ final class WindowStore {
     private final String changelog;
     private final long sizeMillis;
     private final long graceMillis;
-    private final NavigableMap<Long, Map<Bytes, Bytes>> windows = new TreeMap<>();
+    private final WindowTable windows = new WindowTable();
     private final Map<Slot, Bytes> changed = new LinkedHashMap<>();
     /** The time that all inputs have passed. It decides which windows are closed. */
     private long streamTimeMillis;
@@ -48,7 +45,6 @@ final class WindowStore {
     private long highestTimeMillis;
 
     private long nextOffset;
-    private long sizeBytes;
 
     /** Creates a store whose events come from this many inputs, each of which is roughly in time order. */
     WindowStore(String changelog, TumblingWindows settings, int inputs) {
@@ -59,7 +55,16 @@ final class WindowStore {
     }
 
     long sizeBytes() {
-        return sizeBytes;
+        return windows.heapBytes();
+    }
+
+    /** Moves the windows that only wait for slower inputs out of the heap. A backlog can have any number of them. */
+    void spillWaitingWindows() {
+        windows.spill(startMillis -> hasPassed(highestTimeMillis, startMillis));
+    }
+
+    void close() {
+        windows.close();
     }
 
     long highestTimeMillis() {
@@ -71,9 +76,9 @@ final class WindowStore {
     }
 
     WindowProgress progress() {
-        boolean willClose = !windows.isEmpty() && hasPassed(Long.MAX_VALUE, windows.firstKey());
+        boolean willClose = !windows.isEmpty() && hasPassed(Long.MAX_VALUE, windows.firstStart());
         return new WindowProgress(
-                highestTimeMillis, willClose ? windows.firstKey() + sizeMillis + graceMillis : WindowProgress.NEVER);
+                highestTimeMillis, willClose ? windows.firstStart() + sizeMillis + graceMillis : WindowProgress.NEVER);
     }
 
     /** Records an event time that another partition has seen. */
@@ -93,11 +98,11 @@ final class WindowStore {
 
     /** Returns whether some input has passed a window whose results have not been emitted. */
     boolean isWaitingForInputs() {
-        return !windows.isEmpty() && hasPassed(highestTimeMillis, windows.firstKey());
+        return !windows.isEmpty() && hasPassed(highestTimeMillis, windows.firstStart());
     }
 
     boolean hasClosedWindow() {
-        return !windows.isEmpty() && isClosed(windows.firstKey());
+        return !windows.isEmpty() && isClosed(windows.firstStart());
     }
 
     /** Throws if the state already includes the input record at this offset. */
@@ -119,9 +124,8 @@ final class WindowStore {
             return false;
         }
         highestTimeMillis = Math.max(highestTimeMillis, timeMillis);
-        Bytes value = aggregator.apply(Optional.ofNullable(
-                windows.getOrDefault(slot.startMillis(), Map.of()).get(key)));
-        put(slot, value);
+        Bytes value = aggregator.apply(windows.get(slot.startMillis(), key));
+        windows.put(slot.startMillis(), key, value);
         changed.put(slot, value);
         return true;
     }
@@ -139,10 +143,9 @@ final class WindowStore {
         List<Change> changes = new ArrayList<>();
         changed.forEach(onUpdate);
         while (hasClosedWindow() && changes.size() < RESULTS_PER_FLUSH) {
-            var window = windows.pollFirstEntry();
-            window.getValue().forEach((key, value) -> {
-                Slot slot = new Slot(window.getKey(), key);
-                sizeBytes -= sizeOf(key, value);
+            long startMillis = windows.firstStart();
+            windows.remove(startMillis).forEach((key, value) -> {
+                Slot slot = new Slot(startMillis, key);
                 onClose.accept(slot, value);
                 changed.remove(slot);
                 changes.add(new Change(encode(slot), null));
@@ -167,7 +170,9 @@ final class WindowStore {
         Bytes key = change.key();
         Bytes value = change.value();
         if (key.size() >= Long.BYTES) {
-            put(new Slot(key.asByteBuffer().getLong(), key.slice(Long.BYTES, key.size())), value);
+            long startMillis = key.asByteBuffer().getLong();
+            highestTimeMillis = Math.max(highestTimeMillis, startMillis); // The exact time is in the last record.
+            windows.put(startMillis, key.slice(Long.BYTES, key.size()), value);
         } else if (key.equals(PROGRESS_KEY)
                 && value != null
                 && (value.size() == 4 * Long.BYTES || value.size() == 5 * Long.BYTES)) {
@@ -181,22 +186,6 @@ final class WindowStore {
         } else {
             throw incompatible("has a record of an unknown format");
         }
-    }
-
-    /** Stores copies, because a slice would retain its whole fetch response. */
-    private void put(Slot slot, @Nullable Bytes value) {
-        Map<Bytes, Bytes> window = windows.computeIfAbsent(slot.startMillis(), start -> new LinkedHashMap<>());
-        Bytes previous = value == null
-                ? window.remove(slot.key())
-                : window.put(Bytes.wrap(slot.key().toByteArray()), Bytes.wrap(value.toByteArray()));
-        sizeBytes += sizeOf(slot.key(), value) - sizeOf(slot.key(), previous);
-        if (window.isEmpty()) {
-            windows.remove(slot.startMillis());
-        }
-    }
-
-    private static long sizeOf(Bytes key, @Nullable Bytes value) {
-        return value == null ? 0 : (long) key.size() + value.size() + ENTRY_OVERHEAD_BYTES;
     }
 
     private static Bytes encode(Slot slot) {
