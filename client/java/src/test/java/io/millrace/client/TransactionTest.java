@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -285,6 +286,31 @@ class TransactionTest {
         });
 
         assertThat(seen).containsExactly(0L, 0L);
+    }
+
+    @Test
+    void processorGivesUpOnARecordThatAlwaysTimesOutWhileOtherPartitionsCommit() {
+        cluster.createTopic("healthy", 1);
+        Producer plain = fixture.client.newProducer();
+        writeInput("slow");
+        AtomicInteger attempts = new AtomicInteger();
+        AtomicInteger commits = new AtomicInteger();
+        TransactionalProcessor processor =
+                fixture.client.transactionalProcessor("p", MANUAL, List.of("input", "healthy"));
+
+        assertFails(
+                () -> processor.run((records, transaction) -> {
+                    if (records.stream().anyMatch(record -> record.topic().equals("input"))) {
+                        assertThat(attempts.incrementAndGet()).isLessThanOrEqualTo(20);
+                        plain.sendSync(ProducerRecord.of("healthy", Bytes.utf8("fast")));
+                        coordinator.failNextEnds(ErrorReason.TRANSACTION_ABORTED);
+                    } else {
+                        commits.incrementAndGet();
+                    }
+                }),
+                ErrorCode.TRANSACTION_ABORTED);
+
+        assertThat(commits).hasPositiveValue();
     }
 
     @Test

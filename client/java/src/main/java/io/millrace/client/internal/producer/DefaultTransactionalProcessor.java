@@ -46,6 +46,8 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
 
     private static final Duration POLL_TIMEOUT = Duration.ofSeconds(1);
 
+    private record Aborts(long offset, int count) {}
+
     private final DefaultConsumer consumer;
     private final TransactionalProducer producer;
     private final List<String> topics;
@@ -61,6 +63,9 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
 
     private final ReentrantLock running = new ReentrantLock();
     private volatile @Nullable Thread runner;
+    /** For each partition, the aborts at its current offset. Commits of other partitions do not reset them. */
+    private final Map<TopicPartition, Aborts> aborts = new HashMap<>();
+
     private int consecutiveFailures;
     private int backoffs;
     private volatile boolean stopped;
@@ -126,7 +131,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         try {
             // Abort a predecessor's transaction first, because its pending offsets would block the consumer.
             while (!stopped
-                    && !attempt(() -> {
+                    && !attempt(List.of(), () -> {
                         producer.initTransactions();
                         step.start();
                     })) {
@@ -163,7 +168,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     }
 
     private void process(List<ConsumerRecord> records, TransactionStep step) {
-        if (!attempt(() -> transact(records, step))) {
+        if (!attempt(records, () -> transact(records, step))) {
             // The transaction is known not to be committed. A partition that was lost is dropped by the next poll.
             firstOffsets(records).forEach(consumer::seek);
             step.release(consumer.assignment());
@@ -247,7 +252,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     }
 
     /** Returns true if the action succeeded, and false if it committed nothing and may be repeated. */
-    private boolean attempt(Runnable action) {
+    private boolean attempt(List<ConsumerRecord> records, Runnable action) {
         try {
             action.run();
             return true;
@@ -259,12 +264,24 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
                     && failure.metadata().containsKey("transactional_id");
             if (commitInDoubt
                     || !(isOutage(failure)
-                            || (isTransient(failure) && ++consecutiveFailures < CONSECUTIVE_FAILURES_MAX))) {
+                            || (isTransient(failure) && countAbort(records) < CONSECUTIVE_FAILURES_MAX))) {
                 throw e;
             }
             retries.warn("A transaction on {} has failed, retrying: {}", topics, failure.getMessage());
             return false;
         }
+    }
+
+    /** Returns the highest number of aborts without progress, of the processor or of one of the records' partitions. */
+    private int countAbort(List<ConsumerRecord> records) {
+        int highest = ++consecutiveFailures;
+        for (Map.Entry<TopicPartition, Long> first : firstOffsets(records).entrySet()) {
+            Aborts before = aborts.get(first.getKey());
+            int count = before != null && before.offset() == first.getValue() ? before.count() + 1 : 1;
+            aborts.put(first.getKey(), new Aborts(first.getValue(), count));
+            highest = Math.max(highest, count);
+        }
+        return highest;
     }
 
     /** A missing input counts as an outage. If it was deleted, the group is about to revoke its partitions. */
