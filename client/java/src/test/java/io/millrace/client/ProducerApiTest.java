@@ -23,11 +23,12 @@ import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.testing.Await;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -47,24 +48,48 @@ class ProducerApiTest {
     }
 
     @Test
-    void callbackThatWaitsForItsProducerFailsAtOnce() {
+    void callbackCanWaitForItsOwnSendsInAnyWay() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
-        CompletableFuture<List<Throwable>> errors = new CompletableFuture<>();
+        List<Runnable> waits = List.of(
+                () -> producer.sendSync(value("a")),
+                () -> producer.send(value("b"))
+                        .thenApply(RecordMetadata::offset)
+                        .join(),
+                () -> producer.sendBatch(List.of(value("c"))).join(),
+                () -> CompletableFuture.allOf(producer.send(value("d"))).join(),
+                () -> {
+                    Semaphore done = new Semaphore(0);
+                    producer.send(value("e"), (metadata, failure) -> {
+                        producer.sendSync(value("f"));
+                        done.release();
+                    });
+                    done.acquireUninterruptibly();
+                });
+        List<Integer> returned = new CopyOnWriteArrayList<>();
+        List<Integer> numbers = IntStream.range(0, 50).boxed().toList();
 
-        producer.send(
-                value("first"),
-                (metadata, failure) -> errors.complete(Arrays.asList(
-                        catchThrowable(() -> producer.send(value("a")).join()),
-                        catchThrowable(() -> producer.send(value("b"))
-                                .thenApply(RecordMetadata::offset)
-                                .get()),
-                        catchThrowable(
-                                () -> producer.sendBatch(List.of(value("c"))).join()))));
+        numbers.forEach(number -> producer.send(value("first"), (metadata, failure) -> {
+            waits.forEach(Runnable::run);
+            returned.add(number);
+        }));
+        producer.flush();
 
-        assertThat(errors.join()).allSatisfy(error -> assertThat(error).hasMessageContaining("deadlock"));
-        producer.close();
-        assertThat(cluster.values("orders", 0)).containsExactly("first", "a", "b", "c");
+        assertThat(returned).isEqualTo(numbers);
+        assertThat(cluster.values("orders", 0)).hasSize(50 * 7);
+    }
+
+    @Test
+    void callbackThatWaitsForALaterResultOfAnotherSenderFailsAtOnce() {
+        cluster.createTopic("orders", 1);
+        Producer producer = fixture.client.newProducer();
+        CompletableFuture<CompletableFuture<RecordMetadata>> later = new CompletableFuture<>();
+        CompletableFuture<Throwable> error = new CompletableFuture<>();
+
+        producer.send(value("1"), (metadata, failure) -> error.complete(catchThrowable(later.join()::join)));
+        later.complete(producer.send(value("2")));
+
+        assertThat(error.join()).hasMessageContaining("deadlock");
     }
 
     @Test
@@ -177,14 +202,13 @@ class ProducerApiTest {
     void blockingOnTheProducerFromACallbackThrows() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
-        List<Runnable> waits =
-                List.of(producer::flush, producer::close, fixture.client::close, () -> producer.sendSync(value("2")));
+        List<Runnable> waits = List.of(producer::flush, producer::close, fixture.client::close);
         for (Runnable wait : waits) {
             CompletableFuture<Throwable> thrown = new CompletableFuture<>();
             producer.send(value("1"), (metadata, failure) -> thrown.complete(catchThrowable(wait::run)));
             assertThat(thrown.join()).isInstanceOf(IllegalStateException.class);
         }
-        assertThat(producer.sendSync(value("3")).offset()).isEqualTo(4);
+        assertThat(producer.sendSync(value("3")).offset()).isEqualTo(3);
     }
 
     @Test

@@ -69,7 +69,7 @@ class ActorsTest {
     @Test
     void aWrongPasswordIsNotRetried(EmbeddedCluster cluster) {
         var messages =
-                MessageServiceClient.create(settings(cluster, Credentials.password("nobody", "wrong")), KIT.system());
+                MessageServiceClient.create(settings(cluster, Credentials.password("stranger", "wrong")), KIT.system());
 
         KIT.spawn(ProducerActor.create(messages, "events"))
                 .tell(new ProducerActor.Send("key", ByteString.EMPTY, replies.ref()));

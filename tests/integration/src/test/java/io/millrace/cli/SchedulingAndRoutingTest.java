@@ -75,6 +75,12 @@ class SchedulingAndRoutingTest {
         cluster.close();
     }
 
+    /** Waits until the broker's scheduler has handled its timers of the given period. */
+    private static void awaitDelayedMessage(String topic, Duration delay) {
+        String id = scheduler.schedule(record(topic, "tick"), delay).join().id();
+        Await.until("the delay has passed", () -> scheduler.describe(id, false).state() == State.DELIVERED);
+    }
+
     @Test
     void delayedMessageKeepsItsContentAndIsNotEarly() {
         client.admin().createTopic("content", 3, 1);
@@ -201,14 +207,15 @@ class SchedulingAndRoutingTest {
 
     @Test
     void slowCheckersShareABacklogAndDeliverAllOfIt() {
-        createTopics("backlog");
+        createTopics("backlog", "backlog-clock");
         Set<Integer> working = ConcurrentHashMap.newKeySet();
         CountDownLatch prepared = new CountDownLatch(1);
         IntFunction<HalfMessageProducer> open =
                 instance -> scheduler.halfMessageProducer("backlog", "g", SHORT_INTERVAL, (id, record) -> {
                     prepared.await();
                     working.add(instance);
-                    Thread.sleep(50);
+                    // The undecided messages wait for longer than all their check intervals together.
+                    awaitDelayedMessage("backlog-clock", Duration.ofMillis(50));
                     return Decision.COMMIT;
                 });
         try (var first = open.apply(1);
@@ -227,21 +234,24 @@ class SchedulingAndRoutingTest {
     }
 
     @Test
-    void closeFinishesTheRunningCheckAndUsesUpNoOthers() throws InterruptedException {
-        createTopics("closing");
+    void closeFinishesTheRunningCheckAndUsesUpNoOthers() {
+        createTopics("closing", "closing-clock");
+        CountDownLatch closing = new CountDownLatch(1);
         List<String> checked = new CopyOnWriteArrayList<>();
         List<String> ids;
         try (var producer = scheduler.halfMessageProducer("closing", "g", SHORT_INTERVAL, (id, record) -> {
             checked.add(id);
-            Thread.sleep(1_000);
+            closing.await();
+            awaitDelayedMessage("closing-clock", SHORT_INTERVAL);
             return Decision.COMMIT;
         })) {
             ids = IntStream.range(0, 10)
                     .mapToObj(i -> producer.prepare(record("closing", "m")))
                     .toList();
             Await.until("a check runs", () -> !checked.isEmpty());
+            closing.countDown();
         }
-        Thread.sleep(3 * SHORT_INTERVAL.toMillis());
+        awaitDelayedMessage("closing-clock", SHORT_INTERVAL.multipliedBy(3));
 
         for (String id : ids) {
             ScheduledMessage message = scheduler.describe(id, false);
@@ -258,7 +268,7 @@ class SchedulingAndRoutingTest {
         HalfMessageProducer.Checker checker = (id, record) -> {
             started.release();
             try {
-                Thread.sleep(10_000);
+                new CountDownLatch(1).await();
             } catch (InterruptedException e) {
                 interrupted.release();
             }

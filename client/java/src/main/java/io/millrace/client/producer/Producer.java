@@ -52,7 +52,6 @@ public interface Producer extends AutoCloseable {
      * @param record the record to write
      * @return the record's partition and offset
      * @throws MillraceException with the errors of {@link #send(ProducerRecord)}, or INTERRUPTED
-     * @throws IllegalStateException if called from a callback of this producer
      */
     RecordMetadata sendSync(ProducerRecord record);
 

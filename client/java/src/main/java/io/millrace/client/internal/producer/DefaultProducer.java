@@ -119,7 +119,9 @@ public final class DefaultProducer implements Producer {
     /** Runs the interceptors and starts the record's span. */
     private Tracing.Send intercept(ProducerRecord record, SendCallback callback) {
         ProducerRecord intercepted = interceptors.beforeSend(record);
-        return clientSettings.tracing().startSend("send", intercepted, interceptors.wrap(intercepted, callback));
+        Tracing.Send send =
+                clientSettings.tracing().startSend("send", intercepted, interceptors.wrap(intercepted, callback));
+        return new Tracing.Send(send.record(), NestedCallback.wrapIfNested(send.callback()));
     }
 
     /** Fails a record that was not accepted. Earlier records are still written. */
@@ -129,7 +131,7 @@ public final class DefaultProducer implements Producer {
         if (settings.stopOnFailure()) {
             closed = true;
         }
-        SendCallbacks.complete(completion, null, failure);
+        CallbackInvocation.run(completion, null, failure);
     }
 
     private void logFailure(int records, MillraceException failure) {
@@ -140,7 +142,6 @@ public final class DefaultProducer implements Producer {
 
     @Override
     public RecordMetadata sendSync(ProducerRecord record) {
-        checkNotInCallback();
         CompletableFuture<RecordMetadata> completion = send(record);
         return Futures.await(completion);
     }
@@ -283,8 +284,8 @@ public final class DefaultProducer implements Producer {
         Thread current = Thread.currentThread();
         if (allAccumulators().anyMatch(accumulator -> accumulator.isCallbackThread(current))) {
             var misuse = new IllegalStateException(
-                    "A send callback cannot wait for its own producer, because that would deadlock. "
-                            + "Use send() without waiting for its result, or wait on another thread");
+                    "A send callback can wait only for the records that it has sent itself. Waiting for other results of "
+                            + "its producer would deadlock. Wait on another thread");
             failures.warn("A send callback has failed", misuse); // A stage of a future would swallow the exception.
             throw misuse;
         }

@@ -149,7 +149,6 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
 
     @Override
     public RecordMetadata sendSync(ProducerRecord record) {
-        checkNotInCallback();
         return Futures.await(send(record));
     }
 

@@ -28,7 +28,7 @@ final class InterceptorChain {
         }
         return (metadata, failure) -> {
             for (ProducerInterceptor interceptor : interceptors) {
-                SendCallbacks.complete(
+                CallbackInvocation.run(
                         (written, error) -> interceptor.onAcknowledgement(record, written, error), metadata, failure);
             }
             callback.onCompletion(metadata, failure);

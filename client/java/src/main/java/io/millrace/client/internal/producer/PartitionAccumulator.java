@@ -19,13 +19,17 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.Transaction;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -94,8 +98,11 @@ final class PartitionAccumulator {
     private final SerialExecutor completions = new SerialExecutor(this, this::nextCompletion);
     /** The thread that is currently sending, which may be an application thread. */
     private volatile @Nullable Thread sendingThread;
-    /** The thread that is currently running send callbacks. All later callbacks wait for it. */
-    private volatile @Nullable Thread callbackThread;
+    /** The threads that are running send callbacks. There is only one, except for {@link NestedCallback}s. */
+    private final Set<Thread> callbackThreads = ConcurrentHashMap.newKeySet();
+
+    /** The batches that wait for their callbacks. They keep their buffer space, which bounds this queue. */
+    private final Queue<BatchSend> completedBatches = new ArrayDeque<>();
 
     private final List<FlushWaiter> flushWaiters = new ArrayList<>();
     private @Nullable ProducerBatch openBatch;
@@ -285,7 +292,7 @@ final class PartitionAccumulator {
 
     /** Returns whether the given thread is currently running this partition's send callbacks. */
     boolean isCallbackThread(Thread thread) {
-        return callbackThread == thread;
+        return callbackThreads.contains(thread);
     }
 
     /** Returns whether all appended records have completed and their callbacks have run. */
@@ -308,6 +315,7 @@ final class PartitionAccumulator {
         closeBatch();
         awaitingProducerId = null;
         window.abandon();
+        collectCompleted();
     }
 
     /** Sends ready batches and runs callbacks. Only for the client's own threads. */
@@ -327,7 +335,7 @@ final class PartitionAccumulator {
     }
 
     private synchronized boolean hasCompletedBatch() {
-        return window.isFirstCompleted();
+        return !completedBatches.isEmpty();
     }
 
     // ---------------------------------------------------------------------------------------------------------- sends
@@ -337,7 +345,6 @@ final class PartitionAccumulator {
             failAll();
             return null;
         }
-        closeBatchIfReady();
         for (BatchSend next = takeNext(); next != null; next = takeNext()) {
             BatchSend batchSend = next;
             Duration remaining = remaining(batchSend.batch);
@@ -363,6 +370,11 @@ final class PartitionAccumulator {
     }
 
     private @Nullable BatchSend takeNext() {
+        collectCompleted();
+        if (window.isStopped()) {
+            failAll();
+        }
+        closeBatchIfReady();
         BatchSend waiting = awaitingProducerId;
         if (waiting == null) {
             producerIdError = null;
@@ -472,6 +484,7 @@ final class PartitionAccumulator {
             } else if (waiting != null) {
                 window.failed(waiting, ClientErrors.notSent(failure));
                 awaitingProducerId = null;
+                collectCompleted();
             }
             producerIdRequested = false;
         }
@@ -541,6 +554,7 @@ final class PartitionAccumulator {
     private void finishSend(Runnable callback) {
         synchronized (this) {
             callback.run();
+            collectCompleted();
             watchCallback();
         }
         if (Thread.currentThread() == sendingThread) { // the send completed synchronously
@@ -552,10 +566,20 @@ final class PartitionAccumulator {
 
     // ---------------------------------------------------------------------------------------------------- completions
 
-    /** Warns if a result has to wait long for a running callback, which may be waiting for that very result. */
+    /** Takes the completed batches out of the window, so that a slow callback does not stop the sending. */
+    private void collectCompleted() {
+        for (BatchSend next = window.pollCompleted(); next != null; next = window.pollCompleted()) {
+            BatchSend completed = next;
+            completedBatches.add(completed);
+            if (completed.batch.hasAwaitedCallback()) {
+                caller.executor().execute(() -> runCallbacks(completed, NestedCallback::mayBeAwaited));
+            }
+        }
+    }
+
+    /** Warns if a result has to wait long for a running callback. */
     private void watchCallback() {
-        Thread thread = callbackThread;
-        if (thread == null || isWatchingCallback) {
+        if (callbackThreads.isEmpty() || isWatchingCallback) {
             return;
         }
         isWatchingCallback = true;
@@ -566,13 +590,11 @@ final class PartitionAccumulator {
                         isWatchingCallback = false;
                         if (recordsDone == doneBefore) {
                             LOG.warn(
-                                    "A send callback on thread {} has blocked the results of {}-{} for {} s."
-                                            + " It must not wait for a send, also not through allOf or a latch",
-                                    thread.getName(),
+                                    "A send callback has delayed the later results of {}-{} for {} s",
                                     topic,
                                     partition,
                                     BLOCKED_CALLBACK_SECONDS);
-                        } else if (window.isFirstCompleted()) {
+                        } else if (!completedBatches.isEmpty()) {
                             watchCallback();
                         }
                     }
@@ -580,26 +602,33 @@ final class PartitionAccumulator {
     }
 
     private @Nullable Runnable nextCompletion() {
-        BatchSend completed = window.pollCompleted();
+        BatchSend completed = completedBatches.poll();
         return completed == null ? null : () -> complete(completed);
     }
 
-    private void complete(BatchSend completed) {
-        sends.run(); // refill the window first, because the callbacks may be slow
-        ProducerBatch batch = completed.batch;
+    private void runCallbacks(BatchSend completed, Predicate<SendCallback> selected) {
         Reply<ProduceResponse> reply = completed.reply();
-        callbackThread = Thread.currentThread();
+        callbackThreads.add(Thread.currentThread());
         try {
             if (reply != null) {
-                owner.onAcknowledged(batch, reply);
-                batch.acknowledge(topic, reply.message());
+                completed.batch.acknowledge(topic, reply.message(), selected);
             } else {
-                owner.onFailed(batch, completed.failure());
-                batch.fail(completed.failure());
+                completed.batch.fail(completed.failure(), selected);
             }
         } finally {
-            callbackThread = null;
+            callbackThreads.remove(Thread.currentThread());
         }
+    }
+
+    private void complete(BatchSend completed) {
+        ProducerBatch batch = completed.batch;
+        Reply<ProduceResponse> reply = completed.reply();
+        if (reply != null) {
+            owner.onAcknowledged(batch, reply);
+        } else {
+            owner.onFailed(batch, completed.failure());
+        }
+        runCallbacks(completed, callback -> true);
         List<CompletableFuture<@Nullable Void>> reached = new ArrayList<>();
         synchronized (this) {
             recordsDone += batch.recordCount();

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -220,7 +221,11 @@ final class ProducerBatch {
         }
     }
 
-    void acknowledge(String topic, ProduceResponse response) {
+    boolean hasAwaitedCallback() {
+        return callbacks.stream().anyMatch(NestedCallback::mayBeAwaited);
+    }
+
+    void acknowledge(String topic, ProduceResponse response, Predicate<SendCallback> selected) {
         long offset = response.getBaseOffset();
         FlushPolicy.When flush = flushPolicyOf(response);
         int duplicates = 0;
@@ -230,7 +235,9 @@ final class ProducerBatch {
             long recordOffset = duplicate ? response.getDuplicates(duplicates++).getOffset() : offset++;
             RecordMetadata metadata = new RecordMetadata(
                     topic, response.getPartition(), recordOffset, timestampsMillis[index], flush, duplicate);
-            SendCallbacks.complete(callbacks.get(index), metadata, null);
+            if (selected.test(callbacks.get(index))) {
+                CallbackInvocation.run(callbacks.get(index), metadata, null);
+            }
         }
     }
 
@@ -242,12 +249,14 @@ final class ProducerBatch {
         };
     }
 
-    void fail(MillraceException failure) {
+    void fail(MillraceException failure, Predicate<SendCallback> selected) {
         String invalidIndex = atomic ? failure.metadata().get(RECORD_INDEX) : null;
         MillraceException othersFailure = invalidIndex == null ? failure : aborted(invalidIndex, failure);
         for (int i = 0; i < callbacks.size(); i++) {
             boolean isInvalid = invalidIndex != null && invalidIndex.equals(Integer.toString(i));
-            SendCallbacks.complete(callbacks.get(i), null, isInvalid ? failure : othersFailure);
+            if (selected.test(callbacks.get(i))) {
+                CallbackInvocation.run(callbacks.get(i), null, isInvalid ? failure : othersFailure);
+            }
         }
     }
 

@@ -217,13 +217,14 @@ final class SendWindow {
         }
     }
 
-    boolean isFirstCompleted() {
-        return !window.isEmpty() && window.get(0).state == State.COMPLETED;
+    /** Returns whether a batch has failed with {@code stopOnFailure}, so that no later one will be sent. */
+    boolean isStopped() {
+        return stopped;
     }
 
     /** Removes and returns the first batch if it is complete, or returns null. */
     @Nullable BatchSend pollCompleted() {
-        if (!isFirstCompleted()) {
+        if (window.isEmpty() || window.get(0).state != State.COMPLETED) {
             return null;
         }
         BatchSend completed = window.remove(0);
