@@ -17,10 +17,15 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -49,6 +54,21 @@ class MetricsTest extends SingleBrokerTestBase {
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("no sample " + name + expectedLabels))
                 .value();
+    }
+
+    @Test
+    void concurrentScrapesSeeEachSeriesOnce() throws Exception {
+        String topic = newTopic(1);
+        messages.produce(records(topic, 0, value("a")));
+        ExecutorService scrapers = Executors.newFixedThreadPool(4);
+        Callable<Double> size = () -> value(scrape(), "millrace_log_bytes", "topic", topic);
+        try {
+            for (Future<Double> result : scrapers.invokeAll(Collections.nCopies(100, size))) {
+                assertThat(result.get()).isNotNegative();
+            }
+        } finally {
+            scrapers.shutdown();
+        }
     }
 
     @Test

@@ -205,13 +205,17 @@ public final class BrokerMetrics implements AutoCloseable {
 
     /** Returns all metrics in the Prometheus text format, version 0.0.4. */
     public String scrape() {
-        BrokerGauges current = gauges;
-        if (current != null) {
-            current.refresh();
+        // A refresh removes each series and adds it again. A concurrent scrape would miss it, or fail on seeing it
+        // twice.
+        synchronized (registry) {
+            BrokerGauges current = gauges;
+            if (current != null) {
+                current.refresh();
+            }
+            refreshStalls.run();
+            capacityMeters.refresh(capacities.fullest());
+            return registry.scrape();
         }
-        refreshStalls.run();
-        capacityMeters.refresh(capacities.fullest());
-        return registry.scrape();
     }
 
     @Override

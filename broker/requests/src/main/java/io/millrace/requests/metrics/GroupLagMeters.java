@@ -20,16 +20,25 @@ final class GroupLagMeters {
     private final int seriesMax;
     private final Set<GroupTopic> withOwnSeries = new HashSet<>();
     private final MultiGauge lags;
+    private final MeterRegistry registry;
 
     GroupLagMeters(MeterRegistry registry, int seriesMax) {
         this.seriesMax = seriesMax;
+        this.registry = registry;
         this.lags = MultiGauge.builder("millrace.group.lag.records")
                 .description("Records after a group's committed offsets in a topic. Reported by the group's "
                         + "coordinator and refreshed by scrapes, at most every 5 seconds.")
                 .register(registry);
     }
 
-    synchronized void update(SortedMap<GroupTopic, Long> now) {
+    /** Excludes scrapes while it replaces the series; see {@link BrokerMetrics#scrape}. */
+    void update(SortedMap<GroupTopic, Long> now) {
+        synchronized (registry) {
+            replaceSeries(now);
+        }
+    }
+
+    private void replaceSeries(SortedMap<GroupTopic, Long> now) {
         withOwnSeries.retainAll(now.keySet());
         Map<GroupTopic, Long> rows = new TreeMap<>();
         now.forEach((key, lag) -> {
