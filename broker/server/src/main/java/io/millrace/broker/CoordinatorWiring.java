@@ -206,7 +206,10 @@ final class CoordinatorWiring {
     private ShareCoordinator newShareCoordinator() {
         ShareMeters meters = resources.metrics.shares();
         ShareCoordinator coordinator = new ShareCoordinator(
-                ShareLimits.DEFAULT, settings.brokerId(), node.clocks::agreedMillis, meters::record);
+                ShareLimits.withTrackedMax(settings.shareTrackedMax()),
+                settings.brokerId(),
+                node.clocks::agreedMillis,
+                meters::record);
         coordinator.connect(metadata, reader, schemaResolver, producer, node.controllerClient, access);
         meters.registerGauges(coordinator);
         return coordinator;

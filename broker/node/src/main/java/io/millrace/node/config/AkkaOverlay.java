@@ -72,6 +72,7 @@ final class AkkaOverlay {
                 s.groupInitialRebalanceDelay(),
                 s.transactions(),
                 s.scheduling(),
+                s.shareTrackedMax(),
                 s.tracing(),
                 s.leaderBalance(),
                 s.followerRead(),

@@ -175,6 +175,7 @@ public final class BrokerCatalog {
                     "transaction.max.timeout.ms"),
             define("transactions.id-expiration", STATIC, durations(ofMinutes(1), ofDays(3650))),
             define("transactions.orphan-check-interval", STATIC, durations(ofMillis(10), ofHours(1))),
+            define("queues.max-tracked-messages", STATIC, ints(400, 200_000)),
             define("scheduler.max-pending", STATIC, ints(1, 100_000_000)),
             define("scheduler.cleanup-interval", STATIC, durations(ofMillis(100), ofHours(1))),
             define("leader-balance.enabled", CONTROLLER, FLAG, "auto.leader.rebalance.enable"),

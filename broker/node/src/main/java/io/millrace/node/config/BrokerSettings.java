@@ -39,6 +39,7 @@ import java.util.Set;
  * @param groupOffsetsRetention how long groups without members are kept
  * @param groupInitialRebalanceDelay how long the first rebalance of a classic group waits for another member
  * @param cleanupInterval the interval between retention checks
+ * @param shareTrackedMax the unfinished messages that one share coordinator keeps in memory
  * @param leaderBalance the settings of leader balancing
  * @param followerRead whether local followers serve reads that opt in
  * @param metricsTopicsMax the maximum number of topics with their own metric series
@@ -81,6 +82,7 @@ public record BrokerSettings(
         Duration groupInitialRebalanceDelay,
         Transactions transactions,
         Scheduling scheduling,
+        int shareTrackedMax,
         TraceExport tracing,
         LeaderBalance leaderBalance,
         boolean followerRead,

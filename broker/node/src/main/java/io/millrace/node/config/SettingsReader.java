@@ -110,6 +110,7 @@ final class SettingsReader {
                         config.duration("transactions.orphan-check-interval")),
                 new BrokerSettings.Scheduling(
                         config.integer("scheduler.max-pending"), config.duration("scheduler.cleanup-interval")),
+                config.integer("queues.max-tracked-messages"),
                 tracing(),
                 leaderBalance(),
                 config.flag("follower-read"),

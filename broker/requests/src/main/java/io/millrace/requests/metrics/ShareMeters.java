@@ -46,6 +46,9 @@ public final class ShareMeters {
                 .description("Unfinished messages that this broker's share coordinators track in memory, plus"
                         + " the memory of their lanes in units of one message.")
                 .register(registry);
+        Gauge.builder("millrace.share.lanes", () -> shares.total(ShareStateMachine.Load::lanes))
+                .description("Lanes of this broker's share groups. A lane holds the offsets of a long backlog.")
+                .register(registry);
         Gauge.builder("millrace.share.leased.messages", () -> shares.total(ShareStateMachine.Load::leased))
                 .description("Messages that this broker's share coordinators have leased to consumers.")
                 .register(registry);

@@ -20,9 +20,15 @@ public record ShareLimits(
         int groupTrackedMin,
         int readAhead,
         int inFlightMax) {
-    public static final ShareLimits DEFAULT =
-            new ShareLimits(250, 1_000, 20_000, 150_000, 200_000, 200, 10_000, 20_000);
+    public static final ShareLimits DEFAULT = withTrackedMax(200_000);
 
     /** The individually redriven dead letters that a group remembers. */
     public static final int SINGLE_REDRIVES_MAX = 1_000;
+
+    /** Returns the limits of a coordinator that tracks this many messages. */
+    public static ShareLimits withTrackedMax(int messages) {
+        int readAhead = messages / 20;
+        return new ShareLimits(
+                250, 1_000, 20_000, messages / 4 * 3, messages, Math.min(200, readAhead), readAhead, 20_000);
+    }
 }

@@ -43,7 +43,7 @@ import java.util.stream.Stream;
 public final class ShareStateMachine
         implements CoordinatorStateMachine<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> {
     /** The totals over all groups, and their backlogs, which are up to 5 s old. */
-    public record Load(int tracked, int leased, int pausedGroups, List<BacklogReport> backlogs) {}
+    public record Load(int tracked, int lanes, int leased, int pausedGroups, List<BacklogReport> backlogs) {}
 
     /** Ordered by name, because a checkpoint continues after the last key that it has written. */
     private final NavigableMap<String, ShareGroup> groups = new TreeMap<>();
@@ -57,7 +57,7 @@ public final class ShareStateMachine
     /** Tests a topic id. A topic that is newer than this broker's metadata does not count as deleted. */
     private LongPredicate isDeleted = topicId -> false;
 
-    private volatile Load load = new Load(0, 0, 0, List.of());
+    private volatile Load load = new Load(0, 0, 0, 0, List.of());
 
     public ShareStateMachine(ShareLimits limits, int brokerId) {
         this.context = new ShareContext(limits);
@@ -419,13 +419,15 @@ public final class ShareStateMachine
     private StateChange<KeyedRecord<StoredShareRecord>, ShareReply> takeChange() {
         int leased = 0;
         int paused = 0;
+        int lanes = 0;
         List<BacklogReport> backlogs = new ArrayList<>();
         for (ShareGroup group : groups.values()) {
             backlogs.add(group.backlog);
             leased += group.state.index().leaseCount();
+            lanes += group.state.lanes.laneCount();
             paused += group.state.header.getPaused() ? 1 : 0;
         }
-        load = new Load((int) context.tracked.used(), leased, paused, backlogs);
+        load = new Load((int) context.tracked.used(), lanes, leased, paused, backlogs);
         return context.takeChange();
     }
 }
