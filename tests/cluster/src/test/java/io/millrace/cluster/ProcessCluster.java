@@ -75,6 +75,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final Optional<SecurityDirectory> security;
     private final Map<String, String> environment = new HashMap<>();
     private boolean optimizing;
+    private String extraOptions = "";
     private IntFunction<List<String>> wrappers = id -> List.of();
     private Path build = HOME;
     private IntFunction<String> clientHost = id -> "127.0.0.1";
@@ -320,6 +321,12 @@ public final class ProcessCluster implements AutoCloseable {
         optimizing = true;
     }
 
+    /** Makes later processes start faster, with a small heap and without verifying classes. */
+    public void useSmallProcesses() {
+        extraOptions =
+                " -Xmx384m -Xmn48m -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote";
+    }
+
     /** Makes {@link #start(int)} use a wrapper command for each broker. See {@link #startThrough}. */
     public void useWrappers(IntFunction<List<String>> commands) {
         wrappers = commands;
@@ -347,7 +354,8 @@ public final class ProcessCluster implements AutoCloseable {
         builder.environment()
                 .put(
                         "MILLRACE_JAVA_OPTS",
-                        ProcessCoverage.addAgent(MACHINE_OPTIONS + (optimizing ? "" : " " + FAST_STARTUP_OPTIONS)));
+                        ProcessCoverage.addAgent(
+                                MACHINE_OPTIONS + extraOptions + (optimizing ? "" : " " + FAST_STARTUP_OPTIONS)));
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         return builder;
     }
@@ -412,11 +420,11 @@ public final class ProcessCluster implements AutoCloseable {
         process.waitFor();
     }
 
-    /** Kills a broker and deletes its data directory. */
-    void killAndWipe(int id) throws IOException, InterruptedException {
+    /** Kills a broker and empties its data directory, which may be a mount point. */
+    public void killAndWipe(int id) throws IOException, InterruptedException {
         kill(id);
         try (Stream<Path> files = Files.walk(dataOf(id))) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+            for (Path file : files.skip(1).sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);
             }
         }

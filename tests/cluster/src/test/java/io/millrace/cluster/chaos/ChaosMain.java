@@ -9,24 +9,27 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Stream;
 
 /**
  * The command line of {@code bin/chaos}. The exit code is 0 if all checks passed, 1 if one failed (logs and data are
- * then kept), and 2 for a usage error.
+ * then kept), 2 for a usage error, and 3 if this machine cannot inject disk faults.
  */
-final class ChaosMain {
+public final class ChaosMain {
     private static final String USAGE =
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
-                             [--transactions] [--queues] [--tiered] [--resources] [--max-gap SECONDS] [--partitions N]
+                             [--transactions] [--resources] [--max-gap SECONDS] [--partitions N]
                              [--disks] [--spacing N]
                    bin/chaos --failovers N [--rate N]
+                   bin/chaos --combined [--help]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
             partitions them and cuts single links at random (for 10 minutes by default), and then verifies all records.
             The second form kills a partition's leader N times and measures how long no record is acknowledged.
+            The third form runs random combinations of all features, and checks them against a model.
 
             The first form also reports the time unavailable while a majority was running and connected. A broker is
             running unless the run has killed or paused it. After a kill, it is running once its HTTP port is open.
@@ -36,19 +39,15 @@ final class ChaosMain {
 
               --seed N       seed for the fault schedule, printed at the start (default: random)
               --secure       use TLS and a user with ACLs, and rotate all broker certificates under load
-              --kafka        also run Kafka's VerifiableProducer, and a VerifiableConsumer for each group protocol
-              --transactions also run transfers between accounts, in workers that are killed and paused;
-                             with --kafka, also Kafka's TransactionalMessageCopier and StreamsEosTest
-              --queues       also run a share group with key order, delayed messages and a route
-              --tiered       tier all topics to SeaweedFS ('weed' must be on the PATH), read their history, and
-                             make the store refuse connections, hang and reject the credentials
+              --kafka        like --transactions, and also run Kafka's TransactionalMessageCopier and StreamsEosTest
+              --transactions also run transfers between accounts, in workers that are killed and paused
               --disks        put each broker on loop devices (needs root), which hang, fail, fill up and lose power;
                              with libfaketime, also step the clocks; also use idle partitions, old records and admin
                              requests, and with --secure, deleted users
               --resources    never kill broker 1, and sample its heap, threads, descriptors and internal topics;
                              caches and segments are small, so that they fill early in the run
               --spacing N    multiply by N the time between faults of processes, and between bursts of transfers
-                             and jobs (default: 1; use 3 for all workloads on two cores)
+                             (default: 1; use 3 for all workloads on two cores)
               --max-gap N    fail if such a gap lasts longer than N seconds (default: no limit)
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group (default: none)
@@ -68,8 +67,7 @@ final class ChaosMain {
     private boolean secure;
     private boolean kafka;
     private boolean transactions;
-    private boolean queues;
-    private boolean tiered;
+
     private boolean resources;
     private boolean disks;
 
@@ -96,8 +94,7 @@ final class ChaosMain {
                 case "--secure" -> secure = true;
                 case "--kafka" -> kafka = true;
                 case "--transactions" -> transactions = true;
-                case "--queues" -> queues = true;
-                case "--tiered" -> tiered = true;
+
                 case "--disks" -> disks = true;
                 case "--resources" -> resources = true;
                 case "--minutes" -> millis = number(option, remaining) * 60_000;
@@ -127,10 +124,9 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
-        if ((secure || kafka || transactions || queues || tiered || disks || gapMillisMax != Long.MAX_VALUE)
-                && failovers > 0) {
+        if ((secure || kafka || transactions || disks || gapMillisMax != Long.MAX_VALUE) && failovers > 0) {
             throw new IllegalArgumentException(
-                    "--failovers excludes --secure, --kafka, --transactions, --queues, --tiered, --disks and --max-gap");
+                    "--failovers excludes --secure, --kafka, --transactions, --disks and --max-gap");
         }
         Path directory = null;
         boolean passed = false;
@@ -138,6 +134,12 @@ final class ChaosMain {
             Path home = Checkout.ROOT;
             directory = Files.createTempDirectory(
                     Files.createDirectories(home.resolve("tests/cluster/target/chaos")), "run-");
+            Optional<String> obstacle = disks ? LoopDisk.whyUnavailable(directory) : Optional.empty();
+            if (obstacle.isPresent()) {
+                System.err.println("chaos: " + obstacle.get());
+                delete(directory);
+                return 3;
+            }
             passed = failovers > 0 ? failovers(directory) : chaos(directory);
         } catch (Exception | AssertionError e) {
             System.out.println("VERDICT: BROKEN, " + e);
@@ -167,16 +169,12 @@ final class ChaosMain {
                 + (consumers > 0 ? " --consumers " + consumers : "")
                 + (spacing > 1 ? " --spacing " + spacing : "") + (kafka ? " --kafka" : "") + (secure ? " --secure" : "")
                 + (transactions ? " --transactions" : "")
-                + (queues ? " --queues" : "") + (tiered ? " --tiered" : "") + (resources ? " --resources" : "")
+                + (resources ? " --resources" : "")
                 + (disks ? " --disks" : ""));
         List<Fault> plan = new ArrayList<>(FaultPlan.of(seed, 3, millis, spacing));
-        if (tiered) {
-            plan.addAll(FaultPlan.storeOutages(seed, millis));
-        }
+
         if (disks) {
-            LoopDisk.whyUnavailable(directory).ifPresent(reason -> {
-                throw new IllegalStateException(reason);
-            });
+
             System.out.println("faults of disks and clocks: " + Machines.availableFaults());
             plan = FaultPlan.withMachineFaults(plan, Machines.availableFaults(), seed, millis);
         }
@@ -189,28 +187,28 @@ final class ChaosMain {
             if (disks) {
                 run.useMachines();
             }
-            if (tiered) {
-                run.useTieredStorage();
-            }
+
             if (resources) {
                 run.sampleResources();
             }
-            return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
+            return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions || kafka);
         }
     }
 
     /** Registers a shutdown hook, so that no broker is left running after Ctrl-C. */
-    private static void closeOnExit(AutoCloseable run) {
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+    public static Thread closeOnExit(AutoCloseable run) {
+        Thread hook = new Thread(() -> {
             try {
                 run.close();
             } catch (Exception e) {
                 System.out.println("cannot stop the child processes: " + e);
             }
-        }));
+        });
+        Runtime.getRuntime().addShutdownHook(hook);
+        return hook;
     }
 
-    private static void delete(Path directory) {
+    public static void delete(Path directory) {
         try (Stream<Path> all = Files.walk(directory)) {
             for (Path file : all.sorted(Comparator.reverseOrder()).toList()) {
                 Files.deleteIfExists(file);

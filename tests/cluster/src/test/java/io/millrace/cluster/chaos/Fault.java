@@ -16,6 +16,10 @@ public record Fault(
     public enum Kind {
         /** SIGKILL, followed by a restart when the fault ends. */
         KILL,
+        /** SIGTERM, followed by a restart when the fault ends. */
+        RESTART,
+        /** Like KILL, and one kind of the broker's files is damaged. */
+        FILE_DAMAGE,
         /** SIGSTOP, followed by SIGCONT when the fault ends. */
         PAUSE,
         /** A network partition in both directions. */

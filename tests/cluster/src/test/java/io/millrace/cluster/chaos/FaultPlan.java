@@ -1,7 +1,6 @@
 package io.millrace.cluster.chaos;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -12,7 +11,7 @@ import java.util.Set;
  * Generates all faults of a run from one seed. Faults may overlap, so at times there is no quorum and nothing is
  * acknowledged.
  */
-final class FaultPlan {
+public final class FaultPlan {
     private static final long FIRST_MILLIS = 3_000;
     private static final long INTERVAL_MILLIS_MIN = 2_000;
     private static final long INTERVAL_MILLIS_MAX = 14_000;
@@ -23,7 +22,7 @@ final class FaultPlan {
 
     private static final long DISK_MILLIS_MIN = 8_000;
     private static final long DISK_MILLIS_MAX = 30_000;
-    private static final long STORE_MILLIS_MIN = 6_000;
+    private static final long PERIOD_MILLIS = 30_000;
 
     private FaultPlan() {}
 
@@ -64,17 +63,37 @@ final class FaultPlan {
                 .toList();
     }
 
-    /** Generates store outages that do not overlap. The first minute has a short one of each kind. */
-    static List<Fault> storeOutages(long seed, long millis) {
-        Random random = new Random(~seed);
-        List<Fault.Kind> kinds = Arrays.asList(Fault.Kind.STORE_DOWN, Fault.Kind.STORE_HANGS, Fault.Kind.STORE_DENIES);
-        Collections.shuffle(kinds, random);
+    /**
+     * Generates one fault of each group for every 30 s. Files are damaged only once, because the data survives only the
+     * damage of a minority. A broker with a faulty disk gets no other fault, because a process can neither die nor
+     * start on it.
+     */
+    public static List<Fault> oneOfEach(List<List<Fault.Kind>> groups, Random random, long millis) {
         List<Fault> plan = new ArrayList<>();
-        for (long at = STORE_MILLIS_MIN; at < millis; ) {
-            long limit = plan.size() < kinds.size() ? 2 * STORE_MILLIS_MIN : LINK_MILLIS_MAX;
-            long duration = Math.min(millis - at, random.nextLong(STORE_MILLIS_MIN, limit));
-            plan.add(new Fault(kinds.get(plan.size() % kinds.size()), at, duration, List.of(), false));
-            at += duration + random.nextLong(STORE_MILLIS_MIN, limit);
+        boolean hasDiskFaults = groups.stream().anyMatch(group -> group.contains(Fault.Kind.DISK_HANGS));
+        for (long start = 0; start + 2 * FIRST_MILLIS < millis; start += PERIOD_MILLIS) {
+            long available = Math.min(PERIOD_MILLIS, millis - start) - FIRST_MILLIS;
+            for (List<Fault.Kind> group : groups) {
+                Fault.Kind kind = group.get(random.nextInt(group.size()));
+                long duration = group.contains(Fault.Kind.STORE_DOWN)
+                        ? available / 2
+                        : random.nextLong(DURATION_MILLIS_MIN, available / 2);
+                int broker = group.contains(Fault.Kind.DISK_HANGS) ? 3 : 1 + random.nextInt(hasDiskFaults ? 2 : 3);
+                List<Integer> brokers =
+                        switch (kind) {
+                            case LINK, LINK_ONE_WAY -> List.of(broker, 1 + broker % 3);
+                            case STORE_DOWN, STORE_HANGS, STORE_DENIES -> List.of();
+                            default -> List.of(broker);
+                        };
+                if (kind != Fault.Kind.FILE_DAMAGE || start == 0) {
+                    plan.add(new Fault(
+                            kind,
+                            start + FIRST_MILLIS + random.nextLong(available - duration),
+                            duration,
+                            brokers,
+                            group.contains(Fault.Kind.LINK) && random.nextBoolean()));
+                }
+            }
         }
         return plan;
     }

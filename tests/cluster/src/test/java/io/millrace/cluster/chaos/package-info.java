@@ -4,7 +4,8 @@
  *
  * <pre>
  * FaultPlan       derives the schedule of faults from a seed
- * Chaos           executes it: kills, pauses, partitions and restarts brokers
+ * Chaos           runs the workloads below; the package combined has those of --combined
+ * FaultyCluster   executes the schedule: kills, pauses, partitions and restarts brokers
  * NetworkProxy    a proxy in front of each broker, used to partition the network
  * ProxiedCluster  a cluster behind that proxy, which other tests can also use
  * Load            runs one producer per partition and records every acknowledgment
@@ -16,7 +17,6 @@
  * Transfers       requests transfers between accounts, and reads the ledger during and after the run
  * TransferWorkers runs the processes that apply them in transactions, and kills and pauses them
  * TransferAudit   checks that each transfer was applied exactly once, and that no aborted record was read
- * TieredLoad      tiers all topics to SeaweedFS, and checks fetches from random offsets
  * StoreProxy      a proxy in front of SeaweedFS, used for store outages
  * Failovers       a separate mode that repeatedly kills the leader
  * </pre>

@@ -4,8 +4,13 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
 
 /** A way to damage the files of a stopped broker. Positions refer to a file's contents without preallocated zeros. */
 public enum FileDamage {
@@ -43,6 +48,35 @@ public enum FileDamage {
                 Files.copy(file, directory.resolve(older.relativize(file)), StandardCopyOption.REPLACE_EXISTING);
             }
         }
+    }
+
+    /**
+     * Damages one random kind of file in a data directory, in every replica that has it, and returns a description. It
+     * leaves out {@code broker.json}, whose repair needs an operator.
+     */
+    public static String applyRandomly(Path dataDirectory, Random random) throws IOException {
+        List<Path> replicas;
+        try (Stream<Path> all = Files.list(dataDirectory.resolve("replicas"))) {
+            replicas = all.filter(Files::isDirectory).toList();
+        }
+        List<FileKind> kinds =
+                new ArrayList<>(EnumSet.complementOf(EnumSet.of(FileKind.BROKER_JSON, FileKind.DISPOSABLE)));
+        Collections.shuffle(kinds, random);
+        List<FileDamage> ways = List.copyOf(EnumSet.complementOf(EnumSet.of(OLDER_COPY)));
+        FileDamage damage = ways.get(random.nextInt(ways.size()));
+        for (FileKind kind : kinds) {
+            int damaged = 0;
+            for (Path directory : kind.belongsToPartition() ? replicas : List.of(dataDirectory)) {
+                if (!kind.filesIn(directory).isEmpty()) {
+                    damage.apply(kind, directory, directory);
+                    damaged++;
+                }
+            }
+            if (damaged > 0) {
+                return kind + " is " + damage + " in " + damaged + " directories";
+            }
+        }
+        throw new AssertionError(dataDirectory + " has no files");
     }
 
     private byte[] damage(byte[] bytes) {

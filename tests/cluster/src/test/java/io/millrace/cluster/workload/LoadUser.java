@@ -25,17 +25,12 @@ public final class LoadUser {
     public static void create(ProcessCluster cluster) {
         Principal user = Principal.user(NAME);
         Resource topic = Resource.topic(Load.topic());
-        Resource kafkaTopic = Resource.topic(KafkaClients.TOPIC);
+
         List<Acl> rules = new ArrayList<>(List.of(
                 Acl.allow(user, Operation.CREATE, topic),
                 Acl.allow(user, Operation.WRITE, topic),
                 Acl.allow(user, Operation.READ, topic),
-                Acl.allow(user, Operation.READ, Resource.group(GroupMembers.GROUP)),
-                Acl.allow(user, Operation.CREATE, kafkaTopic),
-                Acl.allow(user, Operation.WRITE, kafkaTopic),
-                Acl.allow(user, Operation.READ, kafkaTopic),
-                Acl.allow(user, Operation.READ, Resource.group(KafkaClients.CLASSIC)),
-                Acl.allow(user, Operation.READ, Resource.group(KafkaClients.KIP_848))));
+                Acl.allow(user, Operation.READ, Resource.group(GroupMembers.GROUP))));
         for (String name : List.of(Transfers.NAME, QueueLoad.NAME, KafkaTransactions.APPLICATION)) {
             for (Resource.Type type :
                     List.of(Resource.Type.TOPIC, Resource.Type.GROUP, Resource.Type.TRANSACTIONAL_ID)) {

@@ -39,7 +39,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The workload of {@code --queues}. A share group with key order processes a topic of jobs, and a route copies every
+ * The queues of the upgrade test. A share group with key order processes a topic of jobs, and a route copies every
  * second job. Delayed messages go to another topic, and some are cancelled just when they are due. All clients are
  * threads of this process, so that {@link QueueAudit} can compare the times of their events.
  */
@@ -85,14 +85,6 @@ public final class QueueLoad implements AutoCloseable {
                         NAME,
                         Map.of("ordering", "key", "lease.ms", "3000", "retry.backoff.ms", "50", "max.retries", "3"));
         client.routes().create(NAME, JOBS, ROUTED, "json % 2 == 0");
-    }
-
-    /**
-     * Adds priorities and fairness keys, which need feature level 3. The jobs of one record key get rising levels and
-     * different fairness keys, so the audit checks that key order outranks both.
-     */
-    public void prioritize() {
-        client.queueAdmin().alterGroup(NAME, Map.of("priority", "json % 3 * 4", "fairness.key", "string(json % 5)"));
     }
 
     /** Sets the time between bursts of jobs, and between delayed messages. Call this before {@link #start}. */

@@ -1,0 +1,335 @@
+package io.millrace.cluster.combined;
+
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.chaos.Fault;
+import io.millrace.cluster.combined.client.Clients;
+import io.millrace.cluster.combined.client.Readers;
+import io.millrace.cluster.combined.client.Workload;
+import io.millrace.cluster.combined.model.Event;
+import io.millrace.cluster.combined.model.Event.Note;
+import io.millrace.cluster.combined.model.Event.Replayed;
+import io.millrace.cluster.combined.model.Event.SwitchKind;
+import io.millrace.cluster.combined.model.Event.Switched;
+import io.millrace.cluster.combined.model.Event.Write;
+import io.millrace.cluster.combined.model.History;
+import io.millrace.cluster.combined.model.Rule;
+import io.millrace.cluster.combined.plan.Feature;
+import io.millrace.cluster.combined.plan.Plan;
+import io.millrace.protocol.standby.CopierReport;
+import io.millrace.testing.Await;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+
+/** The operations that start a new epoch. Each follows its guide, while the clients keep running for as long as possible. */
+final class Switches {
+    private static final String TIMEOUT = "--timeout=60s";
+
+    private final Workload workload;
+    private final Plan plan;
+    private final History history;
+    private final Sites sites;
+    private final Operator operator;
+    private final Random random;
+
+    /** The standby, or the old primary that can become one. */
+    private Optional<Site> other = Optional.empty();
+
+    private Optional<Process> copier = Optional.empty();
+    private boolean needsFailback;
+
+    Switches(Workload workload, Sites sites, Operator operator) {
+        this.workload = workload;
+        this.plan = workload.plan;
+        this.history = workload.history;
+        this.sites = sites;
+        this.operator = operator;
+        this.random = plan.random("switches");
+    }
+
+    /** A recovery comes first and a restore last, because a standby cannot follow a cluster with a new id. */
+    List<SwitchKind> planned() {
+        List<SwitchKind> order = new ArrayList<>(
+                List.of(SwitchKind.RECREATE, SwitchKind.RESUME, SwitchKind.PROMOTE, SwitchKind.FAILOVER));
+        Collections.shuffle(order, plan.random("order of switches"));
+        order.add(0, SwitchKind.RECOVER);
+        order.add(SwitchKind.RESTORE);
+        return order.stream()
+                .filter(kind -> plan.has(Feature.valueOf(kind.name())))
+                .toList();
+    }
+
+    /** Makes the other cluster a standby with a running copier, if a later step needs that. */
+    void prepareStandby(List<SwitchKind> remaining) throws Exception {
+        boolean isNeeded = remaining.stream()
+                        .anyMatch(Set.of(SwitchKind.RESUME, SwitchKind.PROMOTE, SwitchKind.FAILOVER)::contains)
+                || (needsFailback && plan.has(Feature.FAILBACK, Feature.REPLAY));
+        if (!isNeeded || remaining.contains(SwitchKind.RECOVER) || copier.isPresent()) {
+            return;
+        }
+        Site standby = other.isPresent() ? other.get() : sites.launch("second");
+        other = Optional.of(standby);
+        if (standby.brokers.process(1).isEmpty()) {
+            standby.brokers.startAll();
+        }
+        standby.ids().forEach(standby.brokers::awaitReady);
+        if (needsFailback) {
+            failBack(standby);
+        }
+        copier = Optional.of(standby.brokers.spawn(
+                Files.createTempFile(sites.directory, "copier-", ".log"),
+                "standby",
+                "start",
+                sites.primary().asSource(),
+                TIMEOUT));
+        if (needsFailback) {
+            awaitCopied();
+            new Readers(workload, standby.client()).scanAll("the scan of the standby", false);
+            needsFailback = false;
+        }
+    }
+
+    private void failBack(Site old) {
+        Path export = sites.directory.resolve("export-" + history.now() + ".jsonl");
+        old.run("standby failback", sites.primary().asSource(), "--export=" + export, TIMEOUT);
+        workload.exercised(Feature.FAILBACK.name());
+        if (plan.has(Feature.REPLAY) && Files.exists(export)) {
+            // The guide says to leave out the targets of routes.
+            sites.primary().run("standby replay --topics " + Workload.SOURCE, export, TIMEOUT);
+            history.add(new Replayed(Workload.SOURCE));
+            workload.exercised(Feature.REPLAY);
+        }
+    }
+
+    /** Performs a switch, and closes the clients during it. */
+    void perform(SwitchKind kind, Clients clients) throws Exception {
+        Switched switched =
+                switch (kind) {
+                    case RECREATE -> {
+                        clients.close();
+                        operator.recreateTarget();
+                        yield new Switched(kind, history.now(), Workload.TARGET);
+                    }
+                    case RESUME -> resume(clients);
+                    case PROMOTE -> promote(clients);
+                    case FAILOVER -> failOver(clients);
+                    case RESTORE -> restore(clients);
+                    case RECOVER -> recover(clients);
+                };
+        history.add(switched);
+        workload.exercised(Feature.valueOf(switched.kind().name()));
+    }
+
+    /** Returns a time up to which the standby has all records and all state, according to its own status. */
+    private long awaitCopied() {
+        long since = history.now();
+        Site standby = other.orElseThrow();
+        Await.untilAsserted(() -> {
+            if (!copier.orElseThrow().isAlive()) {
+                throw new InterruptedException("the copier has exited; see its log in " + sites.directory);
+            }
+            long elapsedMillis = (history.now() - since) / 1_000;
+            CopierReport report = standby.client().standby().status().copier().orElseThrow();
+            long ageMillis = Math.max(report.stateAgeMillis(), report.lagMillis() + report.contactAgeMillis());
+            if (!report.caughtUp() || !report.problems().isEmpty() || ageMillis + 1_000 >= elapsedMillis) {
+                throw new AssertionError("the standby has not caught up: " + report);
+            }
+        });
+        standby.run("standby status");
+        return since;
+    }
+
+    private Switched promote(Clients clients) throws Exception {
+        awaitCopied();
+        Site standby = other.orElseThrow();
+        boolean isPromoted = false;
+        if (plan.has(Feature.STORE_OUTAGE) && random.nextBoolean()) {
+            sites.faults.store().begin(Fault.Kind.STORE_DOWN);
+            ProcessCluster.Result result = standby.tryRun("standby promote");
+            sites.faults.store().heal();
+            isPromoted = result.exitCode() == 0;
+            if (!isPromoted) {
+                workload.fail(Rule.OPERATION, "promote has failed while the store was down: " + result.err());
+            }
+        }
+        if (!isPromoted) {
+            standby.run("standby promote", TIMEOUT);
+        }
+        return finishPromotion(clients);
+    }
+
+    private Switched finishPromotion(Clients clients) throws InterruptedException {
+        clients.close();
+        swapRoles();
+        return new Switched(SwitchKind.PROMOTE, history.now(), "");
+    }
+
+    /** Kills a promotion once the primary is read-only, and undoes it. If it is too late for that, completes it. */
+    private Switched resume(Clients clients) throws Exception {
+        awaitCopied();
+        Site standby = other.orElseThrow();
+        Process promotion =
+                standby.brokers.spawn(sites.directory.resolve("killed-promotion.log"), "standby", "promote", TIMEOUT);
+        Await.until(
+                "the primary is read-only",
+                () -> !promotion.isAlive()
+                        || !sites.primary().client().standby().describe().role().acceptsWrites());
+        promotion.destroyForcibly().waitFor();
+        if (sites.primary().tryRun("standby resume", TIMEOUT).exitCode() != 0) {
+            standby.run("standby promote", TIMEOUT);
+            return finishPromotion(clients);
+        }
+        clients.close();
+        stopCopier();
+        return new Switched(SwitchKind.RESUME, history.now(), "");
+    }
+
+    private Switched failOver(Clients clients) throws Exception {
+        long safeBefore = awaitCopied();
+        if (random.nextBoolean()) {
+            stopCopier();
+        }
+        awaitWrites(random.nextInt(40));
+        sites.primary().brokers.killAll();
+        other.orElseThrow().run("standby failover", TIMEOUT);
+        clients.close();
+        swapRoles();
+        return new Switched(SwitchKind.FAILOVER, safeBefore, "");
+    }
+
+    private void awaitWrites(int more) {
+        int before = History.select(history.events(), Write.class).size();
+        Await.until(
+                "the clients have written more",
+                () -> History.select(history.events(), Write.class).size() >= before + more);
+    }
+
+    private void swapRoles() throws InterruptedException {
+        stopCopier();
+        Site old = sites.primary();
+        sites.setPrimary(other.orElseThrow());
+        other = Optional.of(old);
+        copyDefaultsTo(sites.primary());
+        needsFailback = true;
+    }
+
+    /** Neither a backup nor a standby has the broker settings. */
+    private void copyDefaultsTo(Site site) {
+        Optional.ofNullable(workload.settings.get(Event.DEFAULTS))
+                .ifPresent(defaults -> Operator.applyDefaults(site, defaults));
+    }
+
+    private void stopCopier() throws InterruptedException {
+        if (copier.isPresent()) {
+            copier.get().destroyForcibly().waitFor();
+        }
+        copier = Optional.empty();
+    }
+
+    /** Restores the second of two restore points, which is an increment. */
+    private Switched restore(Clients clients) throws Exception {
+        Site restored = sites.launch("restored");
+        Path backup = sites.directory.resolve("backup");
+        sites.primary().run("backup create --to", backup, TIMEOUT);
+        restored.brokers.awaitReady(1);
+        long safeBefore = history.now();
+        sites.primary().run("backup create --to", backup, TIMEOUT);
+        clients.close();
+        stopCopier();
+        needsFailback = false;
+        for (Site site : sites.all) {
+            if (site != restored) {
+                site.brokers.killAll();
+            }
+        }
+        copyDefaultsTo(restored);
+        restored.run("backup restore --apply-retention --from", backup, TIMEOUT);
+        sites.setPrimary(restored);
+        return new Switched(SwitchKind.RESTORE, safeBefore, "");
+    }
+
+    /** One broker falls behind, and then all others lose their disks. */
+    private Switched recover(Clients clients) throws Exception {
+        Site site = sites.first;
+        int survivor = 1 + random.nextInt(Sites.REPLICAS);
+        if (site.size() > Sites.REPLICAS) {
+            site.run("broker drain " + Sites.SPARE_BROKER);
+        }
+        long safeBefore = history.now();
+        awaitReplicas(site, survivor);
+        site.brokers.kill(survivor);
+        awaitWrites(random.nextInt(60));
+        List<Integer> lost = site.ids().stream().filter(id -> id != survivor).toList();
+        for (int id : lost) {
+            site.brokers.killAndWipe(id);
+        }
+        String dryRun = runRecover(survivor, List.of());
+        runRecover(survivor, List.of("--confirm", dryRun.substring(dryRun.lastIndexOf(' ') + 1)));
+        clients.close();
+        site.brokers.startAll(List.of(survivor));
+        site.brokers.startAll(lost);
+        site.reconnect();
+        site.awaitReplicated();
+        return new Switched(SwitchKind.RECOVER, safeBefore, "");
+    }
+
+    private String runRecover(int survivor, List<String> options) throws Exception {
+        List<String> command = new ArrayList<>(List.of(
+                "recover",
+                "--all",
+                "--data-dir",
+                sites.first.brokers.dataOf(survivor).toString()));
+        command.addAll(options);
+        ProcessCluster.Result result = sites.first.brokers.run(command.toArray(String[]::new));
+        history.add(new Note(command + ": " + result));
+        if (result.exitCode() != 0) {
+            throw new AssertionError("recover has failed: " + result);
+        }
+        return result.out().strip();
+    }
+
+    /** Waits until one broker has all that is committed now. For a transaction, that includes its markers. */
+    private static void awaitReplicas(Site site, int broker) {
+        for (TopicDescription topic : site.client().admin().listTopics(true)) {
+            for (int number = 0; number < topic.partitions().size(); number++) {
+                int partition = number;
+                long end = Await.untilReturned(() -> highWatermark(site, topic.name(), partition));
+                if (Workload.TOPICS.contains(topic.name())) {
+                    Await.until(
+                            "the open transactions have ended",
+                            () -> site.client()
+                                            .reader(topic.name(), partition)
+                                            .offsets()
+                                            .get()
+                                            .latest()
+                                    >= end);
+                }
+                long endWithMarkers = Await.untilReturned(() -> highWatermark(site, topic.name(), partition));
+                Await.until("broker " + broker + " has " + topic.name() + "-" + partition, () -> site.brokers
+                        .partition(broker, topic.name(), partition)
+                        .filter(page -> page.path("replicas")
+                                        .path("" + broker)
+                                        .path("highWatermark")
+                                        .asLong(-1)
+                                >= endWithMarkers)
+                        .isPresent());
+            }
+        }
+    }
+
+    private static long highWatermark(Site site, String topic, int partition) {
+        return site.client()
+                .admin()
+                .describeTopic(topic)
+                .partitions()
+                .get(partition)
+                .highWatermark()
+                .orElseThrow();
+    }
+}

@@ -1,0 +1,117 @@
+package io.millrace.cluster.combined.client;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.combined.model.Event.QueueScanned;
+import io.millrace.cluster.combined.plan.Feature;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+
+/** The running writers and readers of one epoch. */
+public final class Clients implements AutoCloseable {
+    private static final int MEMBERS_PER_GROUP = 2;
+    private static final long STOP_GRACE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final Workload workload;
+    private final String epoch;
+    private final MillraceClient client;
+    private final NativeProtocol own;
+    private final KafkaProtocol kafka;
+    private final Writers writers;
+    private final List<ClientThread> threads = new CopyOnWriteArrayList<>();
+    private final List<ClientThread> writerThreads;
+    private volatile boolean writing = true;
+
+    /** Starts the clients that the plan has. The name of the epoch selects their random choices. */
+    public Clients(Workload workload, ProcessCluster cluster, String epoch) {
+        this.workload = workload;
+        this.epoch = epoch;
+        client = cluster.clientBuilder().shutdownTimeout(Protocol.CLOSE_TIMEOUT).build();
+        own = new NativeProtocol(client, workload.plan.has(Feature.FOLLOWER_READS));
+        kafka = new KafkaProtocol(String.join(",", cluster.addresses()));
+        writers = new Writers(workload, client);
+        startWriters();
+        writerThreads = List.copyOf(threads);
+        // Their checkers must outlast the other writers.
+        Workload.TOPICS.forEach(
+                topic -> startIf(Feature.HALF_MESSAGES, thread -> writers.prepare(thread, topic, () -> writing)));
+        startReaders(new Readers(workload, client));
+    }
+
+    private void startWriters() {
+        start("producer", thread -> writers.produce(thread, own));
+        startIf(Feature.KAFKA_PRODUCER, thread -> writers.produce(thread, kafka));
+        start("variants", thread -> writers.produceVariants(thread, anyProducer(thread)));
+        startIf(Feature.TRANSACTIONS, thread -> writers.transact(thread, own, Feature.TRANSACTIONS));
+        startIf(Feature.KAFKA_TRANSACTIONS, thread -> writers.transact(thread, kafka, Feature.KAFKA_TRANSACTIONS));
+        startIf(Feature.DELAYS, writers::delay);
+    }
+
+    private void startReaders(Readers readers) {
+        start(Readers.OBSERVER, readers::observe);
+        start("scans", readers::rescan);
+        for (int member = 1; member <= MEMBERS_PER_GROUP; member++) {
+            String transactionalId = "pipeline-" + member;
+            startIf(Feature.PIPELINE, thread -> readers.runPipeline(thread, own, transactionalId));
+            Workload.GROUPS.forEach(group -> startIf(
+                    group, thread -> readers.readInGroup(thread, group == Feature.NATIVE_GROUP ? own : kafka, group)));
+            Workload.QUEUES.forEach(group ->
+                    startIf(group, thread -> readers.work(thread, group == Feature.NATIVE_QUEUE ? own : kafka, group)));
+        }
+        Workload.QUEUES.forEach(group -> startIf(group, thread -> {
+            long since = workload.history.now();
+            if (workload.isCalm()
+                    && client.queueAdmin().describeGroup(group.name()).unscanned() == 0) {
+                workload.history.add(new QueueScanned(group.name(), since));
+            }
+        }));
+    }
+
+    private Protocol anyProducer(ClientThread thread) {
+        return workload.plan.has(Feature.KAFKA_PRODUCER) && thread.random.nextBoolean() ? kafka : own;
+    }
+
+    /** Starts one burst at a random time within a period, if the plan has bursts. */
+    public void burstWithin(long millis) {
+        startIf(Feature.BURSTS, thread -> {
+            if (thread.pause(thread.random.nextLong(millis))) {
+                writers.burst(thread, anyProducer(thread));
+            }
+        });
+    }
+
+    private void startIf(Feature feature, ClientThread.Session session) {
+        if (workload.plan.has(feature)) {
+            start(feature.name(), session);
+        }
+    }
+
+    private void start(String name, ClientThread.Session session) {
+        threads.add(new ClientThread(workload, name + " (thread " + threads.size() + " after " + epoch + ")", session));
+    }
+
+    /** Starts the writer of the healthy tenant. */
+    public ClientThread startHealthyTenant() {
+        start("healthy tenant", thread -> writers.produceForHealthyTenant(thread, own));
+        return threads.get(threads.size() - 1);
+    }
+
+    public void stopWriters() {
+        writing = false;
+        stop(writerThreads);
+    }
+
+    private static void stop(List<ClientThread> some) {
+        some.forEach(ClientThread::requestStop);
+        long graceEndNanos = System.nanoTime() + STOP_GRACE_NANOS;
+        some.forEach(thread -> thread.awaitStopped(graceEndNanos));
+    }
+
+    @Override
+    public void close() {
+        try (client) {
+            stop(threads);
+        }
+    }
+}

@@ -1,0 +1,298 @@
+package io.millrace.cluster.combined.client;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.client.consumer.OffsetRange;
+import io.millrace.client.consumer.OffsetResetStrategy;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.consumer.RebalanceListener;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.TransactionalProcessor;
+import io.millrace.cluster.combined.model.Event.Action;
+import io.millrace.cluster.combined.model.Event.Committed;
+import io.millrace.cluster.combined.model.Event.Confirmed;
+import io.millrace.cluster.combined.model.Event.DeadLetter;
+import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Scanned;
+import io.millrace.cluster.combined.model.Event.Settled;
+import io.millrace.cluster.combined.model.History;
+import io.millrace.cluster.combined.model.Position;
+import io.millrace.cluster.combined.model.Rule;
+import io.millrace.cluster.combined.plan.Feature;
+import io.millrace.cluster.combined.plan.Plan;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testing.Await;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
+import org.apache.kafka.common.KafkaException;
+
+/** The sessions of the readers. */
+public final class Readers {
+    /** A consumer without a group that follows all partitions, so that the model learns of records before they expire. */
+    public static final String OBSERVER = "observer";
+
+    private static final long ABSENCE_PERIOD_MILLIS = 45_000;
+
+    /** Waiting after a poll gives larger batches, which leaves CPU time for the brokers. */
+    private static final int POLL_INTERVAL_MILLIS = 400;
+
+    private final Workload workload;
+    private final History history;
+    private final MillraceClient client;
+    private final long startNanos = System.nanoTime();
+
+    public Readers(Workload workload, MillraceClient client) {
+        this.workload = workload;
+        this.history = workload.history;
+        this.client = client;
+    }
+
+    /** All members of a group stay away at the same time, sometimes for longer than the retention. */
+    private boolean isPresent(ClientThread thread, Feature group) {
+        Random random = workload.plan.random("absence of " + group);
+        long from = random.nextLong(3_000, 15_000);
+        long now = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) % ABSENCE_PERIOD_MILLIS;
+        boolean isAbsent = workload.plan.has(Feature.ABSENT_READERS)
+                && !workload.isCalm()
+                && now >= from
+                && now < from + random.nextLong(30_000);
+        if (isAbsent) {
+            workload.exercised(Feature.ABSENT_READERS);
+        }
+        return thread.isRunning() && !isAbsent;
+    }
+
+    void readInGroup(ClientThread thread, Protocol protocol, Feature group) {
+        if (!isPresent(thread, group)) {
+            return;
+        }
+        Map<TopicPartition, Long> assignedAt = new HashMap<>();
+        RebalanceListener listener = new RebalanceListener() {
+            @Override
+            public void onPartitionsAssigned(Set<TopicPartition> partitions) {
+                partitions.forEach(partition -> assignedAt.put(partition, history.now()));
+            }
+        };
+        try (Protocol.Member member = protocol.member(group, listener)) {
+            while (isPresent(thread, group)) {
+                Map<TopicPartition, Position> next = new HashMap<>();
+                for (ConsumerRecord record : member.poll()) {
+                    Read read = workload.recordRead(
+                            group.name(), Objects.requireNonNull(assignedAt.get(record.topicPartition())), record);
+                    next.put(record.topicPartition(), read.position().withOffset(record.offset() + 1));
+                }
+                thread.handleRecords();
+                try {
+                    member.commit();
+                    next.values().forEach(position -> {
+                        history.add(new Committed(group.name(), position));
+                        workload.exercised(group);
+                    });
+                } catch (MillraceException | KafkaException e) {
+                    thread.report(e); // Usually a rebalance. Leaving the group would start another one.
+                }
+                thread.pause(POLL_INTERVAL_MILLIS);
+            }
+        }
+    }
+
+    void work(ClientThread thread, Protocol protocol, Feature group) {
+        if (!isPresent(thread, group)) {
+            return;
+        }
+        long consumer = history.now();
+        try (Protocol.Worker worker = protocol.worker(group)) {
+            while (isPresent(thread, group)) {
+                List<Protocol.Lease> leases = worker.poll();
+                if (leases.isEmpty()) {
+                    continue;
+                }
+                List<Read> deliveries = leases.stream()
+                        .map(lease -> workload.recordRead(group.name(), history.now(), lease.record()))
+                        .toList();
+                thread.pause(workload.isCalm() ? 5L * leases.size() : thread.random.nextInt(POLL_INTERVAL_MILLIS));
+                thread.handleRecords();
+                for (int i = 0; i < leases.size(); i++) {
+                    settle(thread, group, leases.get(i), deliveries.get(i), consumer);
+                }
+                worker.flush();
+            }
+        }
+    }
+
+    private void settle(ClientThread thread, Feature group, Protocol.Lease lease, Read delivery, long consumer) {
+        Action action =
+                switch (Workload.jobOf(lease.record())) {
+                    case SUCCEEDS -> Action.ACKNOWLEDGE;
+                    case FAILS_ONCE -> lease.attempt() == 1 ? Action.RELEASE : Action.ACKNOWLEDGE;
+                    case ALWAYS_FAILS -> Action.RELEASE;
+                    case IS_REJECTED -> Action.REJECT;
+                    case IS_DEFERRED -> group == Feature.NATIVE_QUEUE ? Action.DEFER : Action.ACKNOWLEDGE;
+                };
+        long settledAt = history.add(new Settled(delivery, consumer, lease.attempt(), action));
+        var unused = lease.settle().apply(action).whenComplete((confirmed, error) -> {
+            if (error != null) {
+                thread.report(error);
+                return;
+            }
+            history.add(new Confirmed(settledAt));
+            workload.exercised(
+                    action == Action.DEFER ? Feature.LONG_BACKOFF : lease.attempt() > 1 ? Feature.RETRIES : group);
+            // These settings take part in every delivery.
+            List.of(Feature.KEY_ORDER, Feature.PRIORITIES, Feature.PRIORITY_FROM_HEADER, Feature.FAIRNESS)
+                    .forEach(workload::exercised);
+        });
+    }
+
+    /** Copies the source to the target exactly once. */
+    void runPipeline(ClientThread thread, NativeProtocol protocol, String transactionalId) {
+        if (!isPresent(thread, Feature.PIPELINE)) {
+            return;
+        }
+        try (TransactionalProcessor processor = client.transactionalProcessor(
+                transactionalId,
+                protocol.settingsOf(Feature.PIPELINE),
+                List.of(Workload.SOURCE),
+                NativeProtocol.TRANSACTIONS)) {
+            processor.run((records, transaction) -> {
+                for (ConsumerRecord record : records) {
+                    if (record.value() != null) {
+                        var unused = transaction.send(new ProducerRecord(
+                                        Workload.TARGET,
+                                        record.partition() % 2,
+                                        record.key(),
+                                        record.value(),
+                                        null,
+                                        record.headers())
+                                .withHeader("pipeline", Bytes.utf8(transactionalId)));
+                    }
+                }
+                thread.pause(thread.random.nextInt(POLL_INTERVAL_MILLIS));
+                thread.handleRecords();
+                if (!isPresent(thread, Feature.PIPELINE)) {
+                    processor.stop();
+                }
+            });
+        }
+    }
+
+    void observe(ClientThread thread) {
+        List<TopicPartition> known = partitions();
+        List<TopicPartition> assigned = new ArrayList<>(known);
+        Workload.TOPICS.stream()
+                .map(topic -> topic + ".dlq")
+                .filter(workload.settings::containsKey)
+                .forEach(topic -> assigned.add(new TopicPartition(topic, 0)));
+        long since = history.now();
+        try (Consumer consumer =
+                client.newConsumer(ConsumerSettings.DEFAULT.withAutoOffsetReset(OffsetResetStrategy.EARLIEST))) {
+            consumer.assign(assigned);
+            while (thread.isRunning() && partitions().equals(known)) {
+                for (ConsumerRecord record : consumer.poll(Protocol.POLL_TIMEOUT)) {
+                    if (Workload.TOPICS.contains(record.topic())) {
+                        workload.recordRead(OBSERVER, since, record);
+                    } else {
+                        recordDeadLetter(record);
+                    }
+                }
+            }
+        }
+    }
+
+    private void recordDeadLetter(ConsumerRecord record) {
+        UnaryOperator<String> header = name -> Workload.header(record.headers(), "dlq." + name);
+        if (header.apply("consumer.group").isEmpty()) {
+            workload.fail(
+                    Rule.LOSS, "a route or the scheduler has given up a record: " + header.apply("failure.reason"));
+            return;
+        }
+        Position source = new Position(
+                header.apply("original.topic"),
+                Integer.parseInt(header.apply("original.partition")),
+                Long.parseLong(header.apply("original.offset")));
+        history.add(new DeadLetter(
+                header.apply("consumer.group"), source, Workload.idOf(record.headers()), record.offset()));
+        workload.exercised("dead letters");
+    }
+
+    /** Reads old records, which may have been compacted or tiered. */
+    void rescan(ClientThread thread) throws Exception {
+        while (thread.pause(2_000)) {
+            scan("a scan", Plan.pick(thread.random, partitions()), workload.plan.has(Feature.FOLLOWER_READS), false);
+            workload.exercised(Feature.FOLLOWER_READS);
+        }
+    }
+
+    /**
+     * Reads all partitions.
+     *
+     * @param complete whether the scan must find every record that is known so far. It then waits for open transactions.
+     */
+    public void scanAll(String reader, boolean complete) {
+        partitions().forEach(partition -> Await.untilAsserted(() -> scan(reader, partition, false, complete)));
+    }
+
+    private void scan(String name, TopicPartition partition, boolean fromFollower, boolean complete) throws Exception {
+        long since = history.now();
+        PartitionReader reader = client.reader(partition.topic(), partition.partition());
+        OffsetRange range = reader.offsets(complete ? IsolationLevel.READ_UNCOMMITTED : IsolationLevel.READ_COMMITTED)
+                .get();
+        FetchOptions options = FetchOptions.DEFAULT
+                .withBytesMax(64 << 10)
+                .withWaitMax(Duration.ofSeconds(2))
+                .withFollowerRead(fromFollower);
+        for (long next = range.earliest(); next < range.latest(); ) {
+            FetchedRecords fetched = reader.fetch(next, options).get();
+            if (fetched.nextOffset() == next) {
+                throw new TimeoutException(partition + " has nothing at offset " + next + " of " + range);
+            }
+            if (fetched.codecs().stream().anyMatch(codec -> codec != Compression.NONE)) {
+                workload.exercised(Feature.CODECS);
+            }
+            for (StoredRecord record : fetched.records()) {
+                workload.recordRead(
+                        name,
+                        since,
+                        new ConsumerRecord(
+                                partition,
+                                record.offset(),
+                                record.timestampMillis(),
+                                record.key(),
+                                record.value(),
+                                record.headers()));
+                workload.exercised(Feature.LOG_APPEND_TIME);
+            }
+            next = fetched.nextOffset();
+        }
+        history.add(new Scanned(
+                name,
+                since,
+                new Position(partition.topic(), partition.partition(), complete ? Long.MAX_VALUE : range.latest())));
+    }
+
+    private List<TopicPartition> partitions() {
+        return Workload.TOPICS.stream()
+                .flatMap(topic -> IntStream.range(0, workload.partitions.getOrDefault(topic, 0))
+                        .mapToObj(number -> new TopicPartition(topic, number)))
+                .toList();
+    }
+}

@@ -1,0 +1,210 @@
+package io.millrace.cluster.combined.client;
+
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.cluster.combined.model.Event.Calm;
+import io.millrace.cluster.combined.model.Event.Content;
+import io.millrace.cluster.combined.model.Event.Exercised;
+import io.millrace.cluster.combined.model.Event.Failure;
+import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Write;
+import io.millrace.cluster.combined.model.Event.WriteKind;
+import io.millrace.cluster.combined.model.History;
+import io.millrace.cluster.combined.model.Position;
+import io.millrace.cluster.combined.model.Rule;
+import io.millrace.cluster.combined.plan.Feature;
+import io.millrace.cluster.combined.plan.Plan;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/** What all clients of a run share, through all epochs: the history, the topics and the format of records. Thread-safe. */
+public final class Workload {
+    /** All writers and readers use both topics. The route and the pipeline copy from the first to the second. */
+    public static final String SOURCE = "orders";
+
+    public static final String TARGET = "events";
+    public static final List<String> TOPICS = List.of(SOURCE, TARGET);
+    public static final int INITIAL_PARTITIONS = 3;
+
+    /** The names of the share groups. */
+    public static final List<Feature> QUEUES = List.of(Feature.NATIVE_QUEUE, Feature.KAFKA_QUEUE);
+
+    /** The names of the consumer groups. */
+    public static final List<Feature> GROUPS =
+            List.of(Feature.NATIVE_GROUP, Feature.CLASSIC_GROUP, Feature.KIP_848_GROUP);
+
+    static final int TENANTS = 10;
+    static final int HEALTHY_TENANT = TENANTS;
+    private static final int SHARED_KEYS = 12;
+    private static final int IDLE_AFTER_WRITES = 60;
+
+    /** Timestamps lie this far in the past, which tells them apart from the broker's. */
+    private static final long TIMESTAMP_AGE_MILLIS = 2_000;
+
+    /** What a queue consumer does with a record. */
+    enum Job {
+        SUCCEEDS,
+        FAILS_ONCE,
+        ALWAYS_FAILS,
+        IS_REJECTED,
+        IS_DEFERRED
+    }
+
+    public final Plan plan;
+    public final History history = new History();
+
+    /** The operator keeps these up to date. */
+    public final Map<String, Integer> partitions = new ConcurrentHashMap<>();
+
+    public final Map<String, Map<String, String>> settings = new ConcurrentHashMap<>();
+    public volatile int schemaId;
+
+    private final AtomicLong lastId = new AtomicLong();
+    private final Set<String> exercised = ConcurrentHashMap.newKeySet();
+    private volatile boolean calm;
+
+    public Workload(Plan plan) {
+        this.plan = plan;
+    }
+
+    public void exercised(Feature feature) {
+        if (plan.has(feature)) {
+            exercised(feature.name());
+        }
+    }
+
+    public void exercised(String mechanism) {
+        if (exercised.add(mechanism)) {
+            history.add(new Exercised(mechanism));
+        }
+    }
+
+    public void fail(Rule rule, String text) {
+        history.add(new Failure(rule, text));
+    }
+
+    public void beginCalm() {
+        calm = true;
+        history.add(new Calm());
+    }
+
+    boolean isCalm() {
+        return calm;
+    }
+
+    public boolean hasSetting(String topic, String name) {
+        return settings.getOrDefault(topic, Map.of()).containsKey(name);
+    }
+
+    /** Returns a record of a random topic and tenant. Half of these have a key that other records have too. */
+    ProducerRecord ordinaryRecord(Random random) {
+        Job job = plan.has(Feature.RETRIES) && random.nextInt(8) == 0
+                ? Plan.pick(random, List.of(Job.FAILS_ONCE, Job.FAILS_ONCE, Job.ALWAYS_FAILS, Job.IS_REJECTED))
+                : Job.SUCCEEDS;
+        if (plan.has(Feature.LONG_BACKOFF) && random.nextInt(100) == 0) {
+            job = Job.IS_DEFERRED;
+        }
+        return newRecord(random, Plan.pick(random, TOPICS), random.nextInt(TENANTS), job, random.nextBoolean());
+    }
+
+    ProducerRecord newRecord(Random random, String topic, int tenant, Job job, boolean sharesKey) {
+        long id = lastId.incrementAndGet();
+        // With key order, a deferred job would block its key until the end.
+        String key = sharesKey && job != Job.IS_DEFERRED ? "shared-" + random.nextInt(SHARED_KEYS) : "key-" + id;
+        int partition = Math.floorMod(key.hashCode(), partitions.getOrDefault(topic, 1));
+        if (partition == INITIAL_PARTITIONS - 1 && id > IDLE_AFTER_WRITES && plan.has(Feature.IDLE_PARTITIONS)) {
+            partition = 0;
+            exercised(Feature.IDLE_PARTITIONS);
+        }
+        int priority = tenant == HEALTHY_TENANT ? 9 : tenant % 3;
+        String json = "{\"id\":%d,\"tenant\":%d,\"priority\":%d,\"text\":\"%s\"}"
+                .formatted(id, tenant, priority, "x".repeat(random.nextInt(200)));
+        return ProducerRecord.of(topic, Bytes.utf8(key), value(json))
+                .withPartition(partition)
+                .withTimestamp(history.now() / 1_000 - TIMESTAMP_AGE_MILLIS)
+                .withHeader("id", Bytes.utf8(Long.toString(id)))
+                .withHeader("priority", Bytes.utf8(Integer.toString(priority)))
+                .withHeader("job-in-" + topic, Bytes.utf8(job.name()));
+    }
+
+    /** With schema validation, a value starts with a zero byte and the schema's id. */
+    Bytes value(String json) {
+        Bytes text = Bytes.utf8(json);
+        return plan.has(Feature.SCHEMA_VALIDATION)
+                ? Bytes.wrap(ByteBuffer.allocate(5 + text.size())
+                        .put((byte) 0)
+                        .putInt(schemaId)
+                        .put(text.asByteBuffer())
+                        .array())
+                : text;
+    }
+
+    /** Returns a record with a new id, and with the partition and the key of another. */
+    ProducerRecord variantOf(ProducerRecord record, @Nullable Bytes value) {
+        return new ProducerRecord(
+                        record.topic(),
+                        record.partition(),
+                        record.key(),
+                        value,
+                        history.now() / 1_000 - TIMESTAMP_AGE_MILLIS,
+                        List.of())
+                .withHeader("id", Bytes.utf8(Long.toString(lastId.incrementAndGet())));
+    }
+
+    void recordWrite(ProducerRecord record, WriteKind kind, long unit, String forbidden) {
+        Content content = new Content(
+                Objects.requireNonNull(record.key()).toUtf8(),
+                Objects.hash(record.key(), record.value()),
+                record.value() == null,
+                header(record.headers(), "priority").equals("9"));
+        history.add(new Write(
+                idOf(record.headers()),
+                kind,
+                unit,
+                record.topic(),
+                content,
+                Objects.requireNonNull(record.timestampMillis()),
+                forbidden));
+    }
+
+    Read recordRead(String reader, long since, ConsumerRecord record) {
+        boolean fromPipeline = !header(record.headers(), "pipeline").isEmpty();
+        Read read = new Read(
+                reader,
+                since,
+                new Position(record.topic(), record.partition(), record.offset()),
+                idOf(record.headers()),
+                fromPipeline,
+                Objects.hash(record.key(), record.value()),
+                record.timestampMillis());
+        history.add(read);
+        if (fromPipeline) {
+            exercised(Feature.PIPELINE);
+        }
+        return read;
+    }
+
+    /** A copy in another topic always succeeds. */
+    static Job jobOf(ConsumerRecord record) {
+        String job = header(record.headers(), "job-in-" + record.topic());
+        return job.isEmpty() ? Job.SUCCEEDS : Job.valueOf(job);
+    }
+
+    /** Returns 0, which no write has, if the header is missing. */
+    static long idOf(List<Header> headers) {
+        return Long.parseLong("0" + header(headers, "id"));
+    }
+
+    static String header(List<Header> headers, String name) {
+        return Objects.requireNonNullElse(Header.lastText(headers, name, 100), "");
+    }
+}

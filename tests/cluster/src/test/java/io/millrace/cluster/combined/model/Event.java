@@ -1,0 +1,147 @@
+package io.millrace.cluster.combined.model;
+
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Something that a client or the operator did or saw. An attempt is recorded before its request, and a result after the
+ * response, so an attempt without a result has an unknown outcome. Times without a unit are those of {@link History}.
+ */
+public sealed interface Event {
+    /** The name under which {@link Configured} holds the cluster's defaults. */
+    String DEFAULTS = "(defaults)";
+
+    enum WriteKind {
+        PLAIN,
+        TRANSACTIONAL,
+        DELAYED,
+        HALF
+    }
+
+    /** How a record got into a topic. */
+    enum Origin {
+        WRITER,
+        ROUTE,
+        PIPELINE
+    }
+
+    enum Action {
+        ACKNOWLEDGE,
+        RELEASE,
+        REJECT,
+        /** A release with a delay that outlasts the run. */
+        DEFER
+    }
+
+    enum SwitchKind {
+        RECREATE,
+        RESUME,
+        PROMOTE,
+        FAILOVER,
+        RESTORE,
+        RECOVER
+    }
+
+    record Started(long seed, Set<String> features) implements Event {}
+
+    /**
+     * The contents of a record.
+     *
+     * @param hash covers the key and the value
+     * @param healthy whether it belongs to the tenant whose jobs are rare and urgent, and never fail
+     */
+    record Content(String key, int hash, boolean tombstone, boolean healthy) {}
+
+    /**
+     * An attempt to write a record.
+     *
+     * @param id is unique, grows with time, and travels in a header
+     * @param unit the same for all records of a transaction; otherwise the id
+     * @param timestampMillis for a delayed message, the time at which it is due
+     * @param forbidden why no reader may ever see the record, or empty
+     */
+    record Write(
+            long id, WriteKind kind, long unit, String topic, Content content, long timestampMillis, String forbidden)
+            implements Event {}
+
+    /** The position that a broker has returned to one producer instance. */
+    record Appended(long id, long producer, Position position) implements Event {}
+
+    /** A broker has confirmed that the writes of a unit will become visible, or that they never will. */
+    record Decided(long unit, boolean visible) implements Event {}
+
+    /** A route for the records with even ids, or a pipeline for all records. Neither copies tombstones. */
+    record Copying(Origin origin, String source, String target) implements Event {}
+
+    /** A reader that must get all records, in order. */
+    record Subscribed(String reader) implements Event {}
+
+    /** A share group. It is fair if priorities or fairness keys protect the healthy tenant. */
+    record QueueCreated(String group, boolean keyOrder, boolean fair, boolean kafka) implements Event {}
+
+    /**
+     * A record that any kind of reader has received.
+     *
+     * @param since when the reader got the partition, before it looked up its offset; for a queue, the time of the delivery
+     */
+    record Read(
+            String reader, long since, Position position, long id, boolean fromPipeline, int hash, long timestampMillis)
+            implements Event {}
+
+    /** The reads with this {@code since} have covered a partition from its start to just before {@code end}. */
+    record Scanned(String reader, long since, Position end) implements Event {}
+
+    /** A confirmed commit of the next offset to read. */
+    record Committed(String group, Position next) implements Event {}
+
+    /** An attempt to settle the delivery of a queue message to one consumer instance. */
+    record Settled(Read delivery, long consumer, int attempt, Action action) implements Event {}
+
+    /** The broker has confirmed the {@link Settled} with this time. */
+    record Confirmed(long settledAt) implements Event {}
+
+    /** A record at an offset of a dead-letter topic. */
+    record DeadLetter(String group, Position source, long id, long offset) implements Event {}
+
+    /** A request that began at {@code since} found that a share group had scanned all its partitions to their ends. */
+    record QueueScanned(String group, long since) implements Event {}
+
+    /** A change that began at {@code since} has left a topic with exactly these settings of its own. */
+    record Configured(String topic, long since, Map<String, String> settings, int partitions) implements Event {}
+
+    /** A topic's own settings, and those that it takes from the cluster's defaults. */
+    record Described(String topic, Map<String, String> settings, Map<String, String> inherited, int partitions)
+            implements Event {}
+
+    /** An attempt to delete the records before a position. */
+    record Trimmed(Position before) implements Event {}
+
+    /** What the brokers report about a group, a queue or a route, in offsets. */
+    record Lag(String reader, long lag, long lost) implements Event {}
+
+    /**
+     * The start of an epoch. No client runs at that time.
+     *
+     * @param safeBefore the effects of earlier events must survive, and those of later ones may be lost
+     * @param topic the topic that was recreated, or empty
+     */
+    record Switched(SwitchKind kind, long safeBefore, String topic) implements Event {}
+
+    /** The records of a topic that a failover had lost were written again from the export. */
+    record Replayed(String topic) implements Event {}
+
+    /** The cluster is healthy, and no fault, operation or absence of a reader follows. */
+    record Calm() implements Event {}
+
+    /** The run has given its readers the time to catch up. */
+    record Finished() implements Event {}
+
+    /** A violation that needs no model, such as a broker that has exited. */
+    record Failure(Rule rule, String text) implements Event {}
+
+    /** A feature or a mechanism has taken effect. */
+    record Exercised(String name) implements Event {}
+
+    /** Context for the person who reads the history. */
+    record Note(String text) implements Event {}
+}

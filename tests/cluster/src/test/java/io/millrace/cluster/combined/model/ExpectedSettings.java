@@ -1,0 +1,111 @@
+package io.millrace.cluster.combined.model;
+
+import io.millrace.cluster.combined.model.Event.Configured;
+import io.millrace.cluster.combined.model.Event.Described;
+import io.millrace.cluster.combined.model.Event.Write;
+import io.millrace.cluster.combined.model.History.Timed;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** The settings of each topic over time. A topic's own setting overrides the cluster's default. */
+final class ExpectedSettings {
+    /** How long a broker that was cut off may still apply a setting that has been changed. */
+    private static final long STALE_MICROS = 15_000_000;
+
+    /** A copy of a topic may spell out these built-in defaults, so that those of its new cluster cannot remove records. */
+    private static final Map<String, String> PINNED = Map.of("cleanup.policy", "delete", "flush.policy", "commit");
+
+    /** A period in which a topic may have had these effective settings. */
+    private record Period(long from, long until, Map<String, String> settings) {}
+
+    private final View view;
+    private final List<Timed<Configured>> changes;
+    private final Map<String, List<Period>> periods = new HashMap<>();
+
+    ExpectedSettings(View view) {
+        this.view = view;
+        this.changes = view.all(Configured.class);
+    }
+
+    private List<Period> periodsOf(String topic) {
+        return periods.computeIfAbsent(topic, absent -> {
+            List<Period> result = new ArrayList<>();
+            for (int i = 0; i < changes.size(); i++) {
+                Map<String, String> effective = new HashMap<>();
+                for (String source : List.of(Event.DEFAULTS, topic)) {
+                    lastChange(source, changes.get(i).at()).ifPresent(change -> effective.putAll(change.settings()));
+                }
+                long until = i + 1 < changes.size() ? changes.get(i + 1).at() + STALE_MICROS : Long.MAX_VALUE;
+                if (lastChange(topic, changes.get(i).at()).isPresent()) {
+                    result.add(new Period(changes.get(i).event().since(), until, effective));
+                }
+            }
+            // Wrong settings are reported once, and not again for each record that they remove.
+            view.all(Described.class).stream()
+                    .filter(timed -> timed.event().topic().equals(topic)
+                            && mismatchOf(timed).isPresent())
+                    .forEach(timed -> result.add(
+                            new Period(0, Long.MAX_VALUE, timed.event().settings())));
+            return result;
+        });
+    }
+
+    private Optional<Configured> lastChange(String topic, long at) {
+        return changes.stream()
+                .filter(change -> change.at() <= at && change.event().topic().equals(topic))
+                .map(Timed::event)
+                .reduce((earlier, later) -> later);
+    }
+
+    boolean hasEverHad(String topic, String setting, String value) {
+        return periodsOf(topic).stream()
+                .anyMatch(period -> period.settings().getOrDefault(setting, "").contains(value));
+    }
+
+    /** Returns whether a record has been older than the limit in a setting, at some moment up to a time. */
+    boolean hasOutlived(Write write, String topic, String setting, long at) {
+        for (Period period : periodsOf(topic)) {
+            String limitMillis = period.settings().get(setting);
+            if (limitMillis != null
+                    && period.from() <= at
+                    && Math.min(at, period.until()) / 1_000 - write.timestampMillis() >= Long.parseLong(limitMillis)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private Map<String, String> inheritedBy(Configured topic, long at) {
+        Map<String, String> inherited = new TreeMap<>(
+                lastChange(Event.DEFAULTS, at).map(Configured::settings).orElse(Map.of()));
+        inherited.keySet().removeAll(topic.settings().keySet());
+        return inherited;
+    }
+
+    private Described withoutPinned(Described topic) {
+        Map<String, String> own = new TreeMap<>(topic.settings());
+        if (view.movesAfter(0) > 0) {
+            own.entrySet().removeAll(PINNED.entrySet());
+        }
+        return new Described(topic.topic(), own, topic.inherited(), topic.partitions());
+    }
+
+    private Optional<String> mismatchOf(Timed<Described> timed) {
+        return lastChange(timed.event().topic(), timed.at())
+                .map(change -> new Described(
+                        change.topic(), change.settings(), inheritedBy(change, timed.at()), change.partitions()))
+                .filter(expected -> !expected.equals(withoutPinned(timed.event())))
+                .map(expected -> "expected " + expected + ", but got " + timed.event());
+    }
+
+    /** Compares the last description of each topic with the change before it. */
+    void check() {
+        Map<String, Timed<Described>> last = new TreeMap<>();
+        view.current(Described.class).forEach(timed -> last.put(timed.event().topic(), timed));
+        last.values().forEach(timed -> mismatchOf(timed).ifPresent(text -> view.broken(Rule.SETTINGS, text)));
+    }
+}

@@ -1,0 +1,286 @@
+package io.millrace.cluster.combined.model;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.cluster.combined.model.Event.Action;
+import io.millrace.cluster.combined.model.Event.Appended;
+import io.millrace.cluster.combined.model.Event.Calm;
+import io.millrace.cluster.combined.model.Event.Committed;
+import io.millrace.cluster.combined.model.Event.Configured;
+import io.millrace.cluster.combined.model.Event.Confirmed;
+import io.millrace.cluster.combined.model.Event.Content;
+import io.millrace.cluster.combined.model.Event.Copying;
+import io.millrace.cluster.combined.model.Event.Decided;
+import io.millrace.cluster.combined.model.Event.Described;
+import io.millrace.cluster.combined.model.Event.Finished;
+import io.millrace.cluster.combined.model.Event.Lag;
+import io.millrace.cluster.combined.model.Event.Note;
+import io.millrace.cluster.combined.model.Event.Origin;
+import io.millrace.cluster.combined.model.Event.QueueCreated;
+import io.millrace.cluster.combined.model.Event.QueueScanned;
+import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Replayed;
+import io.millrace.cluster.combined.model.Event.Scanned;
+import io.millrace.cluster.combined.model.Event.Settled;
+import io.millrace.cluster.combined.model.Event.Subscribed;
+import io.millrace.cluster.combined.model.Event.SwitchKind;
+import io.millrace.cluster.combined.model.Event.Switched;
+import io.millrace.cluster.combined.model.Event.Trimmed;
+import io.millrace.cluster.combined.model.Event.Write;
+import io.millrace.cluster.combined.model.Event.WriteKind;
+import io.millrace.cluster.combined.model.History.Timed;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Plants each kind of defect in a small history, and checks that the model finds it and accepts the correct variant. */
+class ModelTest {
+    private static final String TOPIC = "in";
+    private static final long SECOND = 1_000_000;
+
+    private final List<Timed<Event>> history = new ArrayList<>();
+    private long now = 1_000 * SECOND;
+
+    private long add(Event event) {
+        history.add(new Timed<>(++now, event));
+        return now;
+    }
+
+    private static Position at(long offset) {
+        return new Position(TOPIC, 0, offset);
+    }
+
+    private void attempt(long id, WriteKind kind, long unit, String key, String forbidden) {
+        add(new Write(id, kind, unit, TOPIC, new Content(key, 7, false, key.equals("healthy")), 1_000_000, forbidden));
+    }
+
+    /** Writes a record whose offset is its id. */
+    private void write(long id, String key) {
+        attempt(id, WriteKind.PLAIN, id, key, "");
+        add(new Appended(id, 1, at(id)));
+        add(new Decided(id, true));
+    }
+
+    private Read read(String reader, long id, Position position) {
+        Read read = new Read(reader, now + 1, position, id, reader.equals("output"), 7, 1_000_000);
+        add(read);
+        return read;
+    }
+
+    private void scan(long... ids) {
+        long since = ++now;
+        LongStream.of(ids).forEach(id -> add(new Read("scan", since, at(id), id, false, 7, 1_000_000)));
+        add(new Scanned("scan", since, at(Long.MAX_VALUE)));
+    }
+
+    private void settle(long id, Action action) {
+        add(new Confirmed(add(new Settled(read("queue", id, at(id)), 1, 1, action))));
+    }
+
+    private void configure(String topic, String name, String value) {
+        add(new Configured(topic, now, Map.of(name, value), 1));
+    }
+
+    private void assertBroken(Rule... rules) {
+        List<Timed<Event>> finished = new ArrayList<>(history);
+        finished.add(new Timed<>(now + 1, new Finished()));
+        List<Violation> violations = Model.check(finished);
+        assertThat(violations.stream().map(Violation::rule).distinct())
+                .as("%s", violations)
+                .containsExactlyInAnyOrder(rules);
+    }
+
+    @Test
+    void trimExcusesOnlyEarlierRecords() {
+        write(1, "a");
+        write(2, "a");
+        add(new Trimmed(at(2)));
+        scan(2);
+        assertBroken();
+        scan();
+        assertBroken(Rule.LOSS);
+    }
+
+    @Test
+    void compactionKeepsTheLastRecordOfAKey() {
+        configure(TOPIC, "cleanup.policy", "compact");
+        write(1, "a");
+        write(2, "a");
+        scan(2);
+        assertBroken();
+        scan(1);
+        assertBroken(Rule.LOSS);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void retentionFollowsTheClustersDefault(boolean isRaised) {
+        configure(Event.DEFAULTS, "retention.ms", "20000");
+        configure(TOPIC, "segment.ms", "1");
+        write(1, "a");
+        configure(Event.DEFAULTS, "retention.ms", isRaised ? "900000" : "20000");
+        now += 60 * SECOND;
+        scan();
+        assertBroken(isRaised ? new Rule[] {Rule.LOSS} : new Rule[0]);
+    }
+
+    @Test
+    void failoverMayLoseOnlyWhatWasNotCopiedAndAReplayReturnsIt() {
+        write(1, "a");
+        long safeBefore = ++now;
+        write(2, "b");
+        add(new Switched(SwitchKind.FAILOVER, safeBefore, ""));
+        scan(1);
+        assertBroken();
+        add(new Replayed(TOPIC));
+        assertBroken(Rule.LOSS);
+        read("r", 2, at(100));
+        assertBroken();
+        read("r", 1, at(101));
+        assertBroken(Rule.DUPLICATE);
+    }
+
+    @Test
+    void abortedRecordIsInvisible() {
+        attempt(1, WriteKind.TRANSACTIONAL, 9, "a", "aborted");
+        assertBroken();
+        scan(1);
+        assertBroken(Rule.VISIBILITY);
+    }
+
+    @Test
+    void cancelledMessageIsInvisible() {
+        attempt(1, WriteKind.DELAYED, 1, "a", "");
+        scan(1);
+        assertBroken();
+        add(new Decided(1, false));
+        assertBroken(Rule.VISIBILITY);
+    }
+
+    @Test
+    void recreatedTopicIsEmpty() {
+        write(1, "a");
+        add(new Switched(SwitchKind.RECREATE, now + 1, TOPIC));
+        scan();
+        assertBroken();
+        scan(1);
+        assertBroken(Rule.VISIBILITY);
+    }
+
+    @Test
+    void transactionWithAnUnknownOutcomeIsWholeOrAbsent() {
+        attempt(1, WriteKind.TRANSACTIONAL, 9, "a", "");
+        attempt(2, WriteKind.TRANSACTIONAL, 9, "b", "");
+        assertBroken();
+        scan(1);
+        assertBroken(Rule.ATOMICITY);
+        scan(1, 2);
+        assertBroken();
+    }
+
+    @Test
+    void readersKeepTheOrder() {
+        write(1, "a");
+        write(2, "b");
+        scan(2, 1);
+        assertBroken(Rule.ORDER);
+    }
+
+    @Test
+    void routeAndPipelineCopyExactlyOnce() {
+        add(new Copying(Origin.ROUTE, TOPIC, "out"));
+        add(new Copying(Origin.PIPELINE, TOPIC, "out"));
+        write(2, "a");
+        assertBroken(Rule.ROUTING, Rule.EXACTLY_ONCE);
+        read("r", 2, new Position("out", 0, 0));
+        read("output", 2, new Position("out", 0, 1));
+        assertBroken();
+        read("r", 2, new Position("out", 0, 2));
+        read("output", 2, new Position("out", 0, 3));
+        assertBroken(Rule.DUPLICATE, Rule.EXACTLY_ONCE);
+    }
+
+    @Test
+    void groupGetsEverythingAndNothingAgainAfterItsCommit() {
+        add(new Subscribed("group"));
+        write(1, "a");
+        write(2, "b");
+        read("group", 2, at(2));
+        assertBroken(Rule.GROUP_DELIVERY);
+        read("group", 1, at(1));
+        add(new Committed("group", at(2)));
+        read("group", 2, at(2));
+        assertBroken();
+        read("group", 1, at(1));
+        assertBroken(Rule.GROUP_DELIVERY);
+    }
+
+    @Test
+    void queueFinishesEachJobOnce() {
+        add(new QueueCreated("queue", false, false, false));
+        write(1, "a");
+        settle(1, Action.RELEASE);
+        assertBroken(Rule.QUEUE_PROGRESS);
+        settle(1, Action.ACKNOWLEDGE);
+        assertBroken();
+        add(new Switched(SwitchKind.PROMOTE, now + 1, ""));
+        settle(1, Action.ACKNOWLEDGE);
+        assertBroken(Rule.QUEUE_REPEAT);
+    }
+
+    @Test
+    void queueKeepsTheOrderOfAKey() {
+        add(new QueueCreated("queue", true, false, false));
+        write(1, "a");
+        write(2, "a");
+        settle(2, Action.ACKNOWLEDGE);
+        settle(1, Action.ACKNOWLEDGE);
+        assertBroken(Rule.QUEUE_ORDER);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {QueueChecks.OVERTAKES_MAX, QueueChecks.OVERTAKES_MAX + 1})
+    void healthyTenantWaitsForABoundedNumberOfDeliveries(int others) {
+        add(new QueueCreated("queue", false, true, false));
+        add(new Calm());
+        write(0, "healthy");
+        scan(0);
+        add(new QueueScanned("queue", now));
+        for (int id = 1; id <= others; id++) {
+            write(id, "noisy");
+            settle(id, Action.ACKNOWLEDGE);
+        }
+        settle(0, Action.ACKNOWLEDGE);
+        assertBroken(others > QueueChecks.OVERTAKES_MAX ? new Rule[] {Rule.FAIRNESS} : new Rule[0]);
+    }
+
+    @Test
+    void lastReportsMustMatch() {
+        configure(TOPIC, "segment.ms", "1");
+        add(new Described(TOPIC, Map.of(), Map.of(), 1));
+        add(new Lag("group", 1, 0));
+        assertBroken(Rule.SETTINGS, Rule.LAG);
+        add(new Described(TOPIC, Map.of("segment.ms", "1"), Map.of(), 1));
+        add(new Lag("group", 0, 0));
+        assertBroken();
+    }
+
+    @Test
+    void savedHistoryLoadsUnchanged(@TempDir Path directory) throws IOException {
+        write(1, "a");
+        settle(1, Action.DEFER);
+        add(new Calm());
+        add(new Note("two\nlines"));
+        History recorded = new History();
+        history.forEach(timed -> recorded.add(timed.event()));
+        recorded.save(directory.resolve("history.txt"));
+        assertThat(History.load(directory.resolve("history.txt"))).isEqualTo(recorded.events());
+    }
+}

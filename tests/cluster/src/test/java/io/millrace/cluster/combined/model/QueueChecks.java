@@ -1,0 +1,197 @@
+package io.millrace.cluster.combined.model;
+
+import io.millrace.cluster.combined.model.Event.Action;
+import io.millrace.cluster.combined.model.Event.Calm;
+import io.millrace.cluster.combined.model.Event.Confirmed;
+import io.millrace.cluster.combined.model.Event.DeadLetter;
+import io.millrace.cluster.combined.model.Event.Origin;
+import io.millrace.cluster.combined.model.Event.QueueCreated;
+import io.millrace.cluster.combined.model.Event.QueueScanned;
+import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Settled;
+import io.millrace.cluster.combined.model.Event.Write;
+import io.millrace.cluster.combined.model.ExpectedLog.Entry;
+import io.millrace.cluster.combined.model.History.Timed;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/**
+ * The checks of one share group. A delivery whose settlement was not confirmed proves little, because its lease may have
+ * expired before it reached the consumer.
+ */
+final class QueueChecks {
+    /** The other jobs that a consumer may get while a healthy job waits. It has requested some of them in advance. */
+    static final int OVERTAKES_MAX = 100;
+
+    /** With fairness alone, each of the other tenants gets a turn for each healthy job. */
+    private static final int OTHER_TENANTS = 10;
+
+    /** A record of the queue. The id tells apart the records that have had the same offset in different epochs. */
+    private record Job(Position position, long id) {}
+
+    private final View view;
+    private final ExpectedLog log;
+    private final QueueCreated queue;
+    private final List<Timed<Settled>> settlements;
+    private final Map<Job, List<Timed<Settled>>> byJob;
+    private final Map<Long, Long> confirmedAt = new HashMap<>();
+    private final Map<Job, Set<Long>> deadLetterOffsets = new HashMap<>();
+
+    QueueChecks(View view, ExpectedLog log, QueueCreated queue) {
+        this.view = view;
+        this.log = log;
+        this.queue = queue;
+        settlements = view.all(Settled.class).stream()
+                .filter(timed -> timed.event().delivery().reader().equals(queue.group())
+                        && !view.isRecreatedAfter(
+                                timed.event().delivery().position().topic(), timed.at()))
+                .toList();
+        byJob = settlements.stream()
+                .collect(Collectors.groupingBy(timed -> new Job(
+                        timed.event().delivery().position(),
+                        timed.event().delivery().id())));
+        view.surviving(Confirmed.class)
+                .forEach(timed -> confirmedAt.put(timed.event().settledAt(), timed.at()));
+        view.surviving(DeadLetter.class).stream()
+                .map(Timed::event)
+                .filter(dead -> dead.group().equals(queue.group()))
+                .forEach(dead -> deadLetterOffsets
+                        .computeIfAbsent(new Job(dead.source(), dead.id()), job -> new TreeSet<>())
+                        .add(dead.offset()));
+    }
+
+    void run() {
+        Map<ExpectedLog.Key, Long> keyBusyUntil = new HashMap<>();
+        for (Entry entry : log.entries.values()) {
+            Job job = new Job(entry.position(), entry.write().id());
+            List<Timed<Settled>> attempts = byJob.getOrDefault(job, List.of());
+            Set<Long> deadLetters = deadLetterOffsets.getOrDefault(job, Set.of());
+            List<Timed<Settled>> confirmed = attempts.stream()
+                    .filter(attempt -> hasTakenEffect(attempt, entry, attempts, !deadLetters.isEmpty()))
+                    .toList();
+            checkFinishedOnce(entry, confirmed, deadLetters);
+            boolean isDone = !deadLetters.isEmpty() || has(attempts, Action.ACKNOWLEDGE) || has(attempts, Action.DEFER);
+            boolean mayHaveLostDeadLetter =
+                    !attempts.isEmpty() && view.isRecoveredAfter(attempts.get(0).at());
+            if (!isDone && !mayHaveLostDeadLetter && !log.mayBeRemoved(entry, view.endedAt)) {
+                view.pending(
+                        Rule.QUEUE_PROGRESS,
+                        queue.group() + " has not finished " + entry + " after " + attempts.size() + " deliveries");
+            }
+            if (queue.keyOrder()) {
+                checkKeyOrder(entry, attempts, confirmed, keyBusyUntil);
+            }
+        }
+        if (queue.fair()) {
+            view.current(Calm.class).forEach(calm -> checkFairness(calm.at()));
+        }
+    }
+
+    /** Returns the backlog that may remain at the end. */
+    long deferredJobs() {
+        return byJob.values().stream()
+                .filter(attempts -> has(attempts, Action.DEFER))
+                .count();
+    }
+
+    private static boolean has(List<Timed<Settled>> attempts, Action action) {
+        return attempts.stream().anyMatch(timed -> timed.event().action() == action);
+    }
+
+    /** Kafka's protocol also confirms the settlement of an expired lease, if the job has been finished in another way. */
+    private boolean hasTakenEffect(Timed<Settled> timed, Entry entry, List<Timed<Settled>> attempts, boolean isDead) {
+        Long at = confirmedAt.get(timed.at());
+        if (at == null || !queue.kafka()) {
+            return at != null;
+        }
+        Settled settled = timed.event();
+        return !isDead
+                && !log.mayBeRemoved(entry, at)
+                && attempts.stream()
+                        .filter(other -> other.at() < at)
+                        .map(Timed::event)
+                        .noneMatch(other -> other.attempt() > settled.attempt()
+                                || other.delivery().since() > settled.delivery().since());
+    }
+
+    private void checkFinishedOnce(Entry entry, List<Timed<Settled>> confirmed, Set<Long> deadLetters) {
+        List<Timed<Settled>> beforeLast = confirmed.subList(0, Math.max(0, confirmed.size() - 1));
+        long moves = view.movesAfter(entry.writtenAt());
+        if (has(beforeLast, Action.ACKNOWLEDGE) || has(beforeLast, Action.REJECT)) {
+            view.broken(Rule.QUEUE_REPEAT, queue.group() + " has delivered " + entry + " again after it was finished");
+        } else if (deadLetters.size() + (has(confirmed, Action.ACKNOWLEDGE) ? 1 : 0) > 1 + moves) {
+            view.broken(
+                    Rule.QUEUE_REPEAT,
+                    queue.group() + " has finished " + entry + " twice; dead letters: " + deadLetters);
+        }
+    }
+
+    private void checkKeyOrder(
+            Entry entry,
+            List<Timed<Settled>> attempts,
+            List<Timed<Settled>> confirmed,
+            Map<ExpectedLog.Key, Long> keyBusyUntil) {
+        long busyUntil = keyBusyUntil.getOrDefault(entry.key(), 0L);
+        for (Timed<Settled> attempt : attempts) {
+            if (attempt.at() < view.startedAt) {
+                continue;
+            }
+            if (attempt.event().delivery().since() < busyUntil) {
+                view.broken(
+                        Rule.QUEUE_ORDER,
+                        queue.group() + " has delivered " + entry + " before an earlier job of its key was finished");
+            }
+            if (confirmed.contains(attempt)) {
+                keyBusyUntil.merge(entry.key(), attempt.at(), Math::max);
+            }
+        }
+    }
+
+    /** A job competes once the group has scanned it. Counting one consumer's deliveries makes this independent of speed. */
+    private void checkFairness(long calmAt) {
+        NavigableMap<Long, Long> scanEndsByStart = new TreeMap<>();
+        view.current(QueueScanned.class).stream()
+                .filter(timed -> timed.event().group().equals(queue.group()))
+                .forEach(timed -> scanEndsByStart.put(timed.event().since(), timed.at()));
+        Map<Position, Long> visibleAt = new HashMap<>();
+        view.current(Read.class)
+                .forEach(timed -> visibleAt.putIfAbsent(timed.event().position(), timed.at()));
+        for (Timed<Settled> timed : settlements) {
+            Read delivery = timed.event().delivery();
+            Entry entry = log.entries.get(delivery.position());
+            var scan = scanEndsByStart.higherEntry(visibleAt.getOrDefault(delivery.position(), Long.MAX_VALUE));
+            if (entry == null
+                    || scan == null
+                    || entry.writtenAt() < calmAt
+                    || entry.origin() != Origin.WRITER
+                    || !isHealthy(delivery)
+                    || timed.event().attempt() > 1) {
+                continue;
+            }
+            List<Read> meanwhile = settlements.stream()
+                    .map(Timed::event)
+                    .filter(other -> other.consumer() == timed.event().consumer())
+                    .map(Settled::delivery)
+                    .filter(other -> other.since() > scan.getValue() && other.since() < delivery.since())
+                    .toList();
+            long own = meanwhile.stream().filter(this::isHealthy).count();
+            if (meanwhile.size() - own > OVERTAKES_MAX + OTHER_TENANTS * own) {
+                view.broken(
+                        Rule.FAIRNESS,
+                        "in " + queue.group() + ", the healthy " + entry + " waited for " + (meanwhile.size() - own)
+                                + " jobs of other tenants");
+            }
+        }
+    }
+
+    private boolean isHealthy(Read read) {
+        Timed<Write> write = log.writes.get(read.id());
+        return write != null && write.event().content().healthy();
+    }
+}

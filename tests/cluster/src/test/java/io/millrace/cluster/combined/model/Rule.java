@@ -1,0 +1,37 @@
+package io.millrace.cluster.combined.model;
+
+/** The guarantees that the model checks. */
+public enum Rule {
+    /** Readers see only what was written and committed, unchanged, and not before it is due. */
+    VISIBILITY,
+    /** An offset has one record. Writers, routes and readers keep their order. */
+    ORDER,
+    /** A record is in the log once. Only a switch can repeat scheduled and routed records. */
+    DUPLICATE,
+    /** A record stays until retention, compaction or a trim may remove it. */
+    LOSS,
+    /** A transaction is visible completely or not at all. */
+    ATOMICITY,
+    /** A pipeline has one output for each input. */
+    EXACTLY_ONCE,
+    /** A route copies each matching record. */
+    ROUTING,
+    /** A group gets every record, and none again after its commit. */
+    GROUP_DELIVERY,
+    /** A finished job is not delivered again. */
+    QUEUE_REPEAT,
+    /** With key order, a job waits for the earlier ones with its key. */
+    QUEUE_ORDER,
+    /** Every job is finished in the end, unless its consumer has deferred it. */
+    QUEUE_PROGRESS,
+    /** The healthy tenant is served within a bounded number of deliveries. */
+    FAIRNESS,
+    /** A reader that has everything shows no lag, and only removed records count as lost. */
+    LAG,
+    /** Topics and the cluster have the settings that were last set. */
+    SETTINGS,
+    /** An operator's command succeeds if the brokers are available. */
+    OPERATION,
+    /** Brokers and clients do not crash, hang or report internal errors, and a connected majority accepts writes. */
+    HEALTH
+}

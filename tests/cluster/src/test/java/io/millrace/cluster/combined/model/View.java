@@ -1,0 +1,110 @@
+package io.millrace.cluster.combined.model;
+
+import io.millrace.cluster.combined.model.Event.Appended;
+import io.millrace.cluster.combined.model.Event.Committed;
+import io.millrace.cluster.combined.model.Event.Read;
+import io.millrace.cluster.combined.model.Event.Settled;
+import io.millrace.cluster.combined.model.Event.SwitchKind;
+import io.millrace.cluster.combined.model.Event.Switched;
+import io.millrace.cluster.combined.model.Event.Trimmed;
+import io.millrace.cluster.combined.model.History.Timed;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** The history up to the end of one epoch, and the violations that the checks find in it. */
+final class View {
+    final List<Violation> violations = new ArrayList<>();
+    final long startedAt;
+    final long endedAt;
+
+    private final List<Timed<Event>> all;
+    private final List<Timed<Event>> surviving;
+    private final List<Timed<Switched>> switches;
+
+    View(List<Timed<Event>> events) {
+        all = events;
+        switches = History.select(events, Switched.class);
+        surviving = events.stream().filter(this::hasSurvived).toList();
+        startedAt = switches.isEmpty() ? 0 : switches.get(switches.size() - 1).at();
+        endedAt = events.get(events.size() - 1).at();
+    }
+
+    /** Returns everything that has happened, even if a switch may have undone it. */
+    <E extends Event> List<Timed<E>> all(Class<E> type) {
+        return History.select(all, type);
+    }
+
+    /** Returns the events whose effects the cluster must still have. */
+    <E extends Event> List<Timed<E>> surviving(Class<E> type) {
+        return History.select(surviving, type);
+    }
+
+    /** Returns the events of this epoch. */
+    <E extends Event> List<Timed<E>> current(Class<E> type) {
+        return all(type).stream().filter(timed -> timed.at() > startedAt).toList();
+    }
+
+    private boolean hasSurvived(Timed<Event> timed) {
+        return undoneBy(timed.at()).isEmpty()
+                && positionOf(timed.event())
+                        .filter(position -> isRecreatedAfter(position.topic(), timed.at()))
+                        .isEmpty();
+    }
+
+    /** Returns the switch that may have undone what happened at a time. */
+    Optional<SwitchKind> undoneBy(long at) {
+        for (Timed<Switched> change : switches) {
+            if (at >= change.event().safeBefore() && at < change.at()) {
+                return Optional.of(change.event().kind());
+            }
+        }
+        return Optional.empty();
+    }
+
+    boolean isRecreatedAfter(String topic, long at) {
+        for (Timed<Switched> change : switches) {
+            if (change.at() > at && change.event().topic().equals(topic)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    boolean isRecoveredAfter(long at) {
+        return switches.stream()
+                .anyMatch(change -> change.at() > at && change.event().kind() == SwitchKind.RECOVER);
+    }
+
+    /** Returns how often the clients have moved to another cluster since a time. Each move can repeat a broker's own writes. */
+    long movesAfter(long at) {
+        return switches.stream()
+                .filter(change -> change.at() > at)
+                .map(change -> change.event().kind())
+                .filter(kind -> kind != SwitchKind.RECREATE && kind != SwitchKind.RESUME)
+                .count();
+    }
+
+    private static Optional<Position> positionOf(Event event) {
+        if (event instanceof Read read) {
+            return Optional.of(read.position());
+        } else if (event instanceof Appended appended) {
+            return Optional.of(appended.position());
+        } else if (event instanceof Committed committed) {
+            return Optional.of(committed.next());
+        } else if (event instanceof Trimmed trimmed) {
+            return Optional.of(trimmed.before());
+        } else if (event instanceof Settled settled) {
+            return Optional.of(settled.delivery().position());
+        }
+        return Optional.empty();
+    }
+
+    void broken(Rule rule, String text) {
+        violations.add(new Violation(rule, false, text));
+    }
+
+    void pending(Rule rule, String text) {
+        violations.add(new Violation(rule, true, text));
+    }
+}
