@@ -200,6 +200,11 @@ final class RaftLog {
 
     /** Records that the log is on disk up to this position, and returns whether the durable index advanced. */
     boolean markDurable(LogPosition position) {
+        if (position.index() < start().index() && start().index() <= durableIndex) {
+            // While the redo log waits for a slow fsync, the log's writer can flush the same entries in their segment,
+            // and then delete that segment. The report of the redo log arrives last.
+            return false;
+        }
         Invariant.check(terms.contains(position), "%s is reported as durable but is not in the log", position);
         configurations.onTruncationsDurable();
         if (position.index() <= durableIndex) {

@@ -75,6 +75,15 @@ class RaftSnapshotTest {
         }
 
         @Test
+        void mayOvertakeReportThatItsEntriesAreDurable() {
+            RaftHarness harness = stableLeader(3, 1, 1, 1);
+            harness.step(new Input.PrefixTruncated(at(2, 1)));
+            var before = harness.core.status();
+            harness.step(new Input.Durable(harness.core.logEpoch(), at(1, 1)));
+            assertThat(harness.core.status()).isEqualTo(before);
+        }
+
+        @Test
         void ofUncommittedEntriesStopsMember() {
             RaftHarness harness = follower(3, 1, 1, 1);
             assertThatThrownBy(() -> harness.step(new Input.PrefixTruncated(at(2, 1))))
