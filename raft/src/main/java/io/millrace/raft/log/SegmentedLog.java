@@ -193,6 +193,11 @@ public final class SegmentedLog implements Closeable {
         return view.last();
     }
 
+    /** Returns the index up to which the entries are flushed, in their segments or in the redo log. */
+    public long durableIndex() {
+        return durableIndex.get();
+    }
+
     /** Returns the offset of the first record in the segments, even if it has not been appended yet. */
     public long logStartOffset() {
         return view.logStartOffset();

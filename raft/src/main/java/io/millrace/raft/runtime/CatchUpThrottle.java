@@ -1,7 +1,5 @@
 package io.millrace.raft.runtime;
 
-import akka.actor.typed.ActorRef;
-import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.raft.model.NodeId;
 import java.time.Duration;
 import java.util.TreeMap;
@@ -20,8 +18,7 @@ final class CatchUpThrottle {
     private record DelayedSend(RaftCommand command, long aheadBytes, long refundedBytes) {}
 
     private final RaftContext context;
-    private final TimerScheduler<RaftCommand> timers;
-    private final ActorRef<RaftCommand> self;
+    private final ActorHost<RaftCommand> actor;
     private final Predicate<NodeId> isCatchingUp;
     /** Delayed sends by destination. */
     private final TreeMap<NodeId, DelayedSend> waiting = new TreeMap<>();
@@ -29,18 +26,13 @@ final class CatchUpThrottle {
     /**
      * Creates the throttle for one group.
      *
-     * @param self receives the delayed commands
+     * @param actor receives the delayed commands
      * @param isCatchingUp whether a member is throttled; evaluated on every use, because throttling ends when the
      *     member has caught up
      */
-    CatchUpThrottle(
-            RaftContext context,
-            TimerScheduler<RaftCommand> timers,
-            ActorRef<RaftCommand> self,
-            Predicate<NodeId> isCatchingUp) {
+    CatchUpThrottle(RaftContext context, ActorHost<RaftCommand> actor, Predicate<NodeId> isCatchingUp) {
         this.context = context;
-        this.timers = timers;
-        this.self = self;
+        this.actor = actor;
         this.isCatchingUp = isCatchingUp;
     }
 
@@ -74,8 +66,7 @@ final class CatchUpThrottle {
         }
         waiting.put(to, delayed);
         long millis = delayed.aheadBytes() * 1_000 / bytesPerSecond;
-        timers.startSingleTimer(
-                to, delayed.command(), Duration.ofMillis(Math.min(millis + 1, RECHECK_INTERVAL_MILLIS)));
+        actor.startTimer(to, delayed.command(), Duration.ofMillis(Math.min(millis + 1, RECHECK_INTERVAL_MILLIS)));
         return true;
     }
 
@@ -103,8 +94,8 @@ final class CatchUpThrottle {
     void releaseCaughtUp() {
         waiting.forEach((to, delayed) -> {
             if (!isCatchingUp.test(to)) {
-                timers.cancel(to);
-                self.tell(delayed.command());
+                actor.cancelTimer(to);
+                actor.self().tell(delayed.command());
             }
         });
     }

@@ -78,25 +78,25 @@ final class CommandBuffer extends BehaviorInterceptor<RaftCommand, RaftCommand> 
     @Override
     public Behavior<RaftCommand> aroundReceive(
             TypedActorContext<RaftCommand> context, RaftCommand command, ReceiveTarget<RaftCommand> target) {
+        RaftCommand remaining = receive(command);
+        return remaining == null ? Behaviors.same() : target.apply(context, remaining);
+    }
+
+    /** Takes a command from the mailbox. Returns what the persistent behavior must receive now, if anything. */
+    @Nullable RaftCommand receive(RaftCommand command) {
         if (command == Next.INSTANCE) {
             nextScheduled = false;
         } else if (paused || !waiting.isEmpty()) {
             add(waiting, command);
         } else {
-            return deliver(context, command, target);
+            return shortcut.handle(command);
         }
         if (paused || waiting.isEmpty()) {
-            return Behaviors.same();
+            return null;
         }
-        Behavior<RaftCommand> next = deliver(context, waiting.removeFirst(), target);
+        RaftCommand remaining = shortcut.handle(waiting.removeFirst());
         scheduleNext();
-        return next;
-    }
-
-    private Behavior<RaftCommand> deliver(
-            TypedActorContext<RaftCommand> context, RaftCommand command, ReceiveTarget<RaftCommand> target) {
-        RaftCommand remaining = shortcut.handle(command);
-        return remaining == null ? Behaviors.same() : target.apply(context, remaining);
+        return remaining;
     }
 
     private void scheduleNext() {

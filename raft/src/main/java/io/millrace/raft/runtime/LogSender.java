@@ -1,8 +1,6 @@
 package io.millrace.raft.runtime;
 
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.javadsl.ActorContext;
-import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.raft.core.RaftCore;
 import io.millrace.raft.leader.ReplicationFlow;
 import io.millrace.raft.log.LogCorruption;
@@ -83,8 +81,7 @@ final class LogSender {
 
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
-    private final ActorContext<RaftCommand> actor;
-    private final TimerScheduler<RaftCommand> timers;
+    private final ActorHost<RaftCommand> actor;
     private final RaftGroup group;
     private final RaftContext context;
     private final RaftCore core;
@@ -95,8 +92,7 @@ final class LogSender {
     private final Map<NodeId, Follower> followers = new HashMap<>();
 
     LogSender(
-            ActorContext<RaftCommand> actor,
-            TimerScheduler<RaftCommand> timers,
+            ActorHost<RaftCommand> actor,
             RaftGroup group,
             RaftContext context,
             RaftCore core,
@@ -108,10 +104,9 @@ final class LogSender {
         this.context = context;
         this.core = core;
         this.log = log;
-        this.timers = timers;
         this.snapshots = snapshots;
         this.peers = peers;
-        this.throttle = new CatchUpThrottle(context, timers, actor.getSelf(), this::isCatchingUp);
+        this.throttle = new CatchUpThrottle(context, actor, this::isCatchingUp);
     }
 
     /** Returns whether sends to this member count against the broker-wide reassignment throttle. */
@@ -146,7 +141,7 @@ final class LogSender {
             SendWindow window = group.id().isMetadata()
                     ? new SendWindow()
                     : context.connections().sendWindow(to.value());
-            ActorRef<RaftCommand> self = actor.getSelf();
+            ActorRef<RaftCommand> self = actor.self();
             return new Follower(window.newAccount(() -> self.tell(new WindowOpened(to))));
         });
     }
@@ -282,13 +277,13 @@ final class LogSender {
     private void closeSnapshotIfUnused() {
         if (snapshots.closeIfUnused(
                 core.replicatedIndex(context.monotonicMillis().getAsLong()))) {
-            timers.startSingleTimer(CheckSnapshot.INSTANCE, CHECK_INTERVAL);
+            actor.startTimer(CheckSnapshot.INSTANCE, CHECK_INTERVAL);
         }
     }
 
     private Input onEntriesRead(EntriesRead read) {
         if (read.failure() != null) {
-            actor.getLog()
+            actor.log()
                     .warn(
                             "{} cannot read entries for broker {}",
                             group.id(),
@@ -321,8 +316,7 @@ final class LogSender {
     }
 
     private void reportCorruption(@Nullable Throwable failure) {
-        LogCorruption.find(failure)
-                .ifPresent(problem -> actor.getSelf().tell(new RaftCommand.ReportCorruption(problem)));
+        LogCorruption.find(failure).ifPresent(problem -> actor.self().tell(new RaftCommand.ReportCorruption(problem)));
     }
 
     private Input send(Output.Replicate request, List<Entry> entries) {

@@ -4,11 +4,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.PreRestart;
-import akka.actor.typed.javadsl.AbstractBehavior;
-import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.actor.typed.javadsl.Receive;
-import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.raft.log.IncomingCompactedLog;
 import io.millrace.raft.log.LogCorruptedException;
@@ -39,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Small appends on a busy broker bypass this actor; see {@link LogAppender}.
  */
-final class LogWriter extends AbstractBehavior<LogWriter.Command> {
+final class LogWriter {
     sealed interface Command {}
 
     /**
@@ -95,7 +91,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
 
     static final long SHARED_NOTICE_MILLIS = 5_000;
 
-    private enum Flush implements Command {
+    enum Flush implements Command {
         INSTANCE
     }
 
@@ -184,7 +180,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
      */
     private static final Duration MARKER_DELAY = Duration.ofMillis(500);
 
-    private final TimerScheduler<Command> timers;
+    private final ActorHost<Command> actor;
     private final LogLocation location;
     private FlushPolicy policy;
     private final ActorRef<Event> listener;
@@ -206,22 +202,23 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
 
     private long epoch;
 
+    private boolean stopped;
+
     /** @param fsyncNanos receives the duration of each fsync */
     static Behavior<Command> create(
             LogLocation location, FlushPolicy policy, ActorRef<Event> listener, LongConsumer fsyncNanos) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new LogWriter(context, timers, location, policy, listener, fsyncNanos)));
+        return Behaviors.setup(context -> Behaviors.withTimers(
+                timers -> new LogWriter(new ActorHost.Akka<>(context, timers), location, policy, listener, fsyncNanos)
+                        .behavior()));
     }
 
-    private LogWriter(
-            ActorContext<Command> context,
-            TimerScheduler<Command> timers,
+    LogWriter(
+            ActorHost<Command> actor,
             LogLocation location,
             FlushPolicy policy,
             ActorRef<Event> listener,
             LongConsumer fsyncNanos) {
-        super(context);
-        this.timers = timers;
+        this.actor = actor;
         this.location = location;
         this.policy = policy;
         this.listener = listener;
@@ -238,30 +235,57 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         }
     }
 
-    @Override
-    public Receive<Command> createReceive() {
-        return newReceiveBuilder()
-                .onMessageEquals(Create.INSTANCE, this::onCreate)
-                .onMessage(Write.class, this::onWrite)
-                .onMessage(Shared.class, this::onShared)
-                .onMessage(Reset.class, this::onReset)
-                .onMessage(StoreChunk.class, this::onStoreChunk)
-                .onMessage(TruncatePrefix.class, this::onTruncatePrefix)
-                .onMessageEquals(Roll.INSTANCE, () -> change(epoch, SegmentedLog::roll))
-                .onMessageEquals(ClearLossMark.INSTANCE, () -> change(epoch, open -> location.clearLossMark()))
-                .onMessage(SetPolicy.class, this::onSetPolicy)
-                .onMessage(SetSegmentBytes.class, size -> change(epoch, open -> open.setSegmentBytes(size.bytes())))
-                .onMessageEquals(Flush.INSTANCE, this::onFlush)
-                .onMessageEquals(FsyncTimeout.INSTANCE, this::onFsyncTimeout)
-                .onMessageEquals(MarkerTimeout.INSTANCE, this::onMarkerTimeout)
-                .onMessageEquals(Delete.INSTANCE, this::onDelete)
-                .onMessageEquals(Quarantine.INSTANCE, this::onQuarantine)
-                .onSignal(PostStop.class, signal -> onStop())
-                .onSignal(PreRestart.class, signal -> onStop())
-                .build();
+    private Behavior<Command> behavior() {
+        return Behaviors.receive(
+                (context, command) -> {
+                    on(command);
+                    return stopped ? Behaviors.stopped() : Behaviors.same();
+                },
+                (context, signal) -> {
+                    if (signal instanceof PostStop || signal instanceof PreRestart) {
+                        close();
+                    }
+                    return Behaviors.same();
+                });
     }
 
-    private Behavior<Command> onCreate() {
+    void on(Command command) {
+        if (command instanceof Write write) {
+            onWrite(write);
+        } else if (command instanceof Flush) {
+            onFlush();
+        } else if (command instanceof Shared notice) {
+            onShared(notice);
+        } else if (command instanceof Create) {
+            onCreate();
+        } else if (command instanceof Reset reset) {
+            onReset(reset);
+        } else if (command instanceof StoreChunk chunk) {
+            onStoreChunk(chunk);
+        } else if (command instanceof TruncatePrefix truncation) {
+            onTruncatePrefix(truncation);
+        } else if (command instanceof Roll) {
+            change(epoch, SegmentedLog::roll);
+        } else if (command instanceof ClearLossMark) {
+            change(epoch, open -> location.clearLossMark());
+        } else if (command instanceof SetPolicy change) {
+            onSetPolicy(change);
+        } else if (command instanceof SetSegmentBytes size) {
+            change(epoch, open -> open.setSegmentBytes(size.bytes()));
+        } else if (command instanceof FsyncTimeout) {
+            onFsyncTimeout();
+        } else if (command instanceof MarkerTimeout) {
+            onMarkerTimeout();
+        } else if (command instanceof Delete) {
+            onDelete();
+        } else if (command instanceof Quarantine) {
+            onQuarantine();
+        } else {
+            throw new IllegalStateException("Unhandled command: " + command);
+        }
+    }
+
+    private void onCreate() {
         try {
             Opened created = location.create();
             log = created.log();
@@ -270,14 +294,13 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         } catch (IOException | RuntimeException e) {
             fail("cannot create the log", e);
         }
-        return this;
     }
 
     private interface Change {
         void applyTo(SegmentedLog log) throws IOException;
     }
 
-    private Behavior<Command> onWrite(Write write) {
+    private void onWrite(Write write) {
         discardIncoming(); // A follower that receives entries needs no snapshot.
         // The truncation is durable when the call returns.
         write.truncateFrom().ifPresent(index -> change(write.epoch(), open -> open.truncateFrom(index)));
@@ -286,45 +309,42 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             epoch = write.epoch();
             scheduleFlush();
         }
-        return this;
     }
 
-    private Behavior<Command> onReset(Reset reset) {
+    private void onReset(Reset reset) {
         discardIncoming();
-        return change(reset.epoch(), open -> {
+        change(reset.epoch(), open -> {
             location.deleteProducerSnapshots();
             open.reset(reset.snapshot());
         });
     }
 
-    private Behavior<Command> onStoreChunk(StoreChunk command) {
+    private void onStoreChunk(StoreChunk command) {
         attempt(open -> listener.tell(new ChunkStored(incoming.add(open.compacted(), command.chunk()))));
-        return this;
     }
 
     private void discardIncoming() {
         try {
             incoming.discard();
         } catch (IOException e) {
-            getContext().getLog().warn("Cannot delete a partly received compacted log", e);
+            actor.log().warn("Cannot delete a partly received compacted log", e);
         }
     }
 
-    private Behavior<Command> onTruncatePrefix(TruncatePrefix command) {
-        return change(epoch, open -> {
+    private void onTruncatePrefix(TruncatePrefix command) {
+        change(epoch, open -> {
             open.truncatePrefix(command.snapshot());
             listener.tell(new PrefixTruncated(open.start()));
         });
     }
 
-    private Behavior<Command> change(long newEpoch, Change change) {
+    private void change(long newEpoch, Change change) {
         appendPending();
         attempt(change);
         if (log != null) {
             epoch = newEpoch;
             scheduleFlush();
         }
-        return this;
     }
 
     private void appendPending() {
@@ -354,40 +374,38 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private void scheduleFlush() {
         if (!flushScheduled) {
             flushScheduled = true;
-            getContext().getSelf().tell(Flush.INSTANCE);
+            actor.self().tell(Flush.INSTANCE);
         }
     }
 
-    private Behavior<Command> onSetPolicy(SetPolicy change) {
+    private void onSetPolicy(SetPolicy change) {
         mustFsync |= policy.when() == FlushPolicy.When.COMMIT; // for the shared appends in flight
         policy = change.policy();
         attempt(this::applyPolicy);
-        timers.cancel(FsyncTimeout.INSTANCE);
+        actor.cancelTimer(FsyncTimeout.INSTANCE);
         scheduleFlush();
-        return this;
     }
 
-    private Behavior<Command> onFlush() {
+    private void onFlush() {
         flushScheduled = false;
         appendPending();
         SegmentedLog open = log;
         if (open == null) {
-            return this;
+            return;
         }
         if (policy.when() == FlushPolicy.When.COMMIT || mustFsync) {
             fsync(open).ifPresent(last -> listener.tell(new Durable(epoch, last)));
-            return this;
+            return;
         }
         listener.tell(new Durable(epoch, open.lastPosition()));
-        if (policy.intervalMillis() > 0 && !timers.isTimerActive(FsyncTimeout.INSTANCE)) {
-            timers.startSingleTimer(FsyncTimeout.INSTANCE, Duration.ofMillis(policy.intervalMillis()));
+        if (policy.intervalMillis() > 0 && !actor.isTimerActive(FsyncTimeout.INSTANCE)) {
+            actor.startTimer(FsyncTimeout.INSTANCE, Duration.ofMillis(policy.intervalMillis()));
         }
-        return this;
     }
 
-    private Behavior<Command> onShared(Shared notice) {
+    private void onShared(Shared notice) {
         switch (notice) {
-            case APPENDED -> timers.startSingleTimer(Shared.IDLE, Duration.ofMillis(2 * SHARED_NOTICE_MILLIS));
+            case APPENDED -> actor.startTimer(Shared.IDLE, Duration.ofMillis(2 * SHARED_NOTICE_MILLIS));
             case WRITE_DUE -> attempt(SegmentedLog::writeShared);
             case IDLE -> attempt(SegmentedLog::writeFlushMarker);
             case FAILED -> {
@@ -395,7 +413,6 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
                 scheduleFlush();
             }
         }
-        return this;
     }
 
     /** A relaxed policy needs no fsync that could be shared. */
@@ -405,32 +422,30 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
 
     private void onFlushed(SegmentedLog open, LogPosition last, long startNanos) {
         open.recentFsyncs().add(last.index(), startNanos, System.nanoTime() - startNanos);
-        if (timers.isTimerActive(MarkerTimeout.INSTANCE)) {
+        if (actor.isTimerActive(MarkerTimeout.INSTANCE)) {
             fsyncedSinceTimerStart = true;
         } else {
             scheduleMarker();
         }
     }
 
-    private Behavior<Command> onFsyncTimeout() {
+    private void onFsyncTimeout() {
         if (log != null) {
             fsync(log);
         }
-        return this;
     }
 
-    private Behavior<Command> onMarkerTimeout() {
+    private void onMarkerTimeout() {
         if (fsyncedSinceTimerStart) {
             scheduleMarker();
         } else {
             attempt(SegmentedLog::writeFlushMarker);
         }
-        return this;
     }
 
     private void scheduleMarker() {
         fsyncedSinceTimerStart = false;
-        timers.startSingleTimer(MarkerTimeout.INSTANCE, MARKER_DELAY);
+        actor.startTimer(MarkerTimeout.INSTANCE, MARKER_DELAY);
     }
 
     /** Fsyncs the log. Returns the last durable position, or empty on failure. */
@@ -441,7 +456,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             fsyncNanos.accept(System.nanoTime() - startNanos);
             onFlushed(open, last, startNanos);
             mustFsync = false;
-            timers.cancel(FsyncTimeout.INSTANCE);
+            actor.cancelTimer(FsyncTimeout.INSTANCE);
             return Optional.of(last);
         } catch (IOException | RuntimeException e) {
             fail("cannot fsync the log", e);
@@ -449,7 +464,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         }
     }
 
-    private Behavior<Command> onDelete() {
+    private void onDelete() {
         discardIncoming();
         SegmentedLog open = log;
         log = null;
@@ -457,30 +472,25 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             try {
                 location.delete(open);
             } catch (IOException | RuntimeException e) {
-                getContext().getLog().warn("Cannot delete the log's files yet", e);
+                actor.log().warn("Cannot delete the log's files yet", e);
             }
         }
-        return Behaviors.stopped();
+        stopped = true;
     }
 
-    private Behavior<Command> onQuarantine() {
+    private void onQuarantine() {
         close();
         try {
             location.quarantine();
         } catch (IOException | RuntimeException e) {
             fail("cannot quarantine the corrupted log", e);
-            return this;
+            return;
         }
-        return Behaviors.stopped();
-    }
-
-    private Behavior<Command> onStop() {
-        close();
-        return this;
+        stopped = true;
     }
 
     private void fail(String description, Exception cause) {
-        getContext().getLog().debug("{}", description, cause); // the replica's owner logs the error once
+        actor.log().debug("{}", description, cause); // the replica's owner logs the error once
         close();
         boolean ioError = cause instanceof IOException && !(cause instanceof LogCorruptedException);
         listener.tell(new Failed(description + ": " + cause.getMessage(), ioError));
@@ -494,7 +504,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             try {
                 open.close();
             } catch (IOException | RuntimeException e) {
-                getContext().getLog().warn("Cannot close the log", e);
+                actor.log().warn("Cannot close the log", e);
             }
         }
     }

@@ -3,6 +3,7 @@ package io.millrace.raft.runtime;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Dispatchers;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -41,6 +42,7 @@ import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -314,12 +316,20 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             }
             return running == null
                     ? onCommandWhileStarting(Objects.requireNonNull(state), command)
-                    : running.on(command);
+                    : toEffect(running.on(command));
         } catch (RuntimeException e) {
             actor.getLog().error("{} stops", group.id(), e);
             owner.tell(new RaftEvent.Failed(String.valueOf(e.getMessage())));
             return Effect().stop();
         }
+    }
+
+    private Effect<PersistedHardState, PersistedHardState> toEffect(RaftMember.Result result) {
+        if (result instanceof RaftMember.Persist persist) {
+            return Effect().persist(persist.state()).thenRun(persisted -> persist.thenRun()
+                    .run());
+        }
+        return result == RaftMember.Done.HANDLED ? Effect().none() : Effect().unhandled();
     }
 
     private Effect<PersistedHardState, PersistedHardState> onCommandWhileStarting(
@@ -480,7 +490,14 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
     }
 
     private void start(PersistedHardState state, LogWriter.Opened found) {
-        member = new RaftMember(actor, timers, Effect(), buffer, group, context, owner, writer, state, found);
+        Dispatchers dispatchers = actor.getSystem().dispatchers();
+        var environment = new RaftMember.Environment(
+                new ActorHost.Akka<>(actor, timers),
+                dispatchers.lookup(RaftContext.logDispatcher(group.id())),
+                dispatchers.lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER)),
+                new Random(),
+                (input, output) -> {});
+        member = new RaftMember(environment, buffer, group, context, owner, writer, state, found);
         buffer.redeliverDeferred();
         if (location.lossMark != LossMark.NONE && !state.recovering()) {
             writer.tell(LogWriter.ClearLossMark.INSTANCE); // A recovering member does this when it has caught up.

@@ -1,15 +1,11 @@
 package io.millrace.raft.runtime;
 
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.DispatcherSelector;
-import akka.actor.typed.javadsl.ActorContext;
-import akka.actor.typed.javadsl.TimerScheduler;
-import akka.persistence.typed.javadsl.Effect;
-import akka.persistence.typed.javadsl.EffectFactories;
 import io.millrace.raft.core.RaftCore;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.cache.CachedLog;
+import io.millrace.raft.log.cache.ReplicaLog;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.membership.Membership;
@@ -31,7 +27,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
@@ -51,9 +48,33 @@ final class RaftMember {
         REACHED
     }
 
-    private final ActorContext<RaftCommand> actor;
-    private final TimerScheduler<RaftCommand> timers;
-    private final EffectFactories<PersistedHardState, PersistedHardState> effects;
+    /** What the caller must still do after a command. */
+    sealed interface Result {}
+
+    enum Done implements Result {
+        HANDLED,
+        UNHANDLED
+    }
+
+    /** The caller must write the state to the journal, and run the action when the state is durable. */
+    record Persist(PersistedHardState state, Runnable thenRun) implements Result {}
+
+    /**
+     * The threads and the randomness of a member, which the simulator replaces.
+     *
+     * @param logReads runs blocking reads of the log
+     * @param snapshotBuilds builds snapshots, which can take minutes
+     * @param stepObserver sees each step of the core before its output is executed
+     */
+    record Environment(
+            ActorHost<RaftCommand> actor,
+            Executor logReads,
+            Executor snapshotBuilds,
+            Random random,
+            BiConsumer<Input, Output> stepObserver) {}
+
+    private final Environment environment;
+    private final ActorHost<RaftCommand> actor;
     private final CommandBuffer buffer;
     private final RaftGroup group;
     private final RaftContext context;
@@ -106,9 +127,7 @@ final class RaftMember {
 
     /** @param state the state recovered from the journal */
     RaftMember(
-            ActorContext<RaftCommand> actor,
-            TimerScheduler<RaftCommand> timers,
-            EffectFactories<PersistedHardState, PersistedHardState> effects,
+            Environment environment,
             CommandBuffer buffer,
             RaftGroup group,
             RaftContext context,
@@ -116,9 +135,8 @@ final class RaftMember {
             ActorRef<LogWriter.Command> writer,
             PersistedHardState state,
             LogWriter.Opened found) {
-        this.actor = actor;
-        this.timers = timers;
-        this.effects = effects;
+        this.environment = environment;
+        this.actor = environment.actor();
         this.buffer = buffer;
         this.group = group;
         this.context = context;
@@ -130,7 +148,7 @@ final class RaftMember {
                 group.offsets(),
                 context.caches(),
                 context.raft().inflightBytesMax(), // the local disk may lag as far as a follower may
-                actor.getSystem().dispatchers().lookup(RaftContext.logDispatcher(group.id())),
+                environment.logReads(),
                 context.openLogs().readAheadCache(),
                 context.openLogs().slices(),
                 context.monotonicMillis());
@@ -144,9 +162,9 @@ final class RaftMember {
                         opened.start(),
                         opened.termStarts(),
                         opened.lastPosition().index()),
-                new Random(),
+                environment.random(),
                 context.monotonicMillis().getAsLong());
-        ActorRef<RaftCommand> self = actor.getSelf();
+        ActorRef<RaftCommand> self = actor.self();
 
         this.appender = new LogAppender(opened, writer, self);
         this.filter = new MessageFilter(group, context, core);
@@ -168,15 +186,21 @@ final class RaftMember {
                         .newTicket(group.id().groupKey(), () -> self.tell(ElectionPermit.Granted.INSTANCE)),
                 !group.id().isMetadata(),
                 context.raft().electionTimeoutMillisMax());
-        this.snapshots = new SnapshotSender(
-                opened,
-                actor.getSystem().dispatchers().lookup(RaftContext.logDispatcher(group.id())),
-                () -> ThreadLocalRandom.current().nextLong());
-        this.sender = new LogSender(actor, timers, group, context, core, log, snapshots, this::send);
+        this.snapshots = new SnapshotSender(opened, environment.logReads(), environment.random()::nextLong);
+        this.sender = new LogSender(actor, group, context, core, log, snapshots, this::send);
         context.openLogs()
                 .register(group.id(), opened, problem -> self.tell(new RaftCommand.ReportCorruption(problem)));
         owner.tell(new RaftEvent.Started(log, opened.lastPosition().index(), opened.nextOffset(), found.start()));
         schedule(core.deadlineMillis());
+    }
+
+    /** Returns the core, for queries only. */
+    RaftCore core() {
+        return core;
+    }
+
+    ReplicaLog log() {
+        return log;
     }
 
     /** Returns whether the log is quarantined. The member then no longer participates in the group. */
@@ -189,7 +213,7 @@ final class RaftMember {
      * it as their leader.
      */
     void resign() {
-        core.step(nowMillis(), new Input.Resign()).messages().forEach(this::send);
+        stepCore(new Input.Resign()).messages().forEach(this::send);
     }
 
     void stop() {
@@ -207,7 +231,7 @@ final class RaftMember {
      *
      * @return the state to persist and the actions to run afterwards
      */
-    Effect<PersistedHardState, PersistedHardState> on(RaftCommand command) {
+    Result on(RaftCommand command) {
         if (command instanceof FromConnection fromConnection) {
             return onFrame(fromConnection.frame());
 
@@ -238,9 +262,9 @@ final class RaftMember {
                 return campaign(new Input.TimePassed());
             }
             refreshReachability();
-            Effect<PersistedHardState, PersistedHardState> effect = step(new Input.TimePassed());
+            Result result = step(new Input.TimePassed());
             reportInSync();
-            return effect;
+            return result;
         } else if (command instanceof RaftCommand.SetMembers change) {
             return step(new Input.TargetMembers(change.voters(), change.learners()));
         } else if (command instanceof RaftCommand.SetTarget target) {
@@ -268,11 +292,11 @@ final class RaftMember {
             get.replyTo().tell(core.status());
             return none();
         }
-        return effects.unhandled();
+        return Done.UNHANDLED;
     }
 
     /** A stopping broker still votes, but does not campaign, because its group would soon need another election. */
-    private Effect<PersistedHardState, PersistedHardState> campaign(Input input) {
+    private Result campaign(Input input) {
         return isBrokerStopping() ? none() : stepIf(electionPermit.request(input, nowMillis()));
     }
 
@@ -281,11 +305,10 @@ final class RaftMember {
     }
 
     /** Handles a notification from the failure detector. */
-    private Effect<PersistedHardState, PersistedHardState> onReachabilityChanged(NodeId node, boolean reachable) {
-        Effect<PersistedHardState, PersistedHardState> effect =
-                step(reachable ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
+    private Result onReachabilityChanged(NodeId node, boolean reachable) {
+        Result result = step(reachable ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
         reportInSync();
-        return effect;
+        return result;
     }
 
     /** Covers the brokers that were already unreachable when this member started. */
@@ -294,7 +317,7 @@ final class RaftMember {
             boolean isReachable = member.equals(core.self()) || context.peers().isReachable(member.value());
             if (isReachable == core.isUnreachable(member)) {
                 Input change = isReachable ? new Input.PeerReachable(member) : new Input.PeerUnreachable(member);
-                performSideEffects(core.step(nowMillis(), change)); // does not change term or vote
+                performSideEffects(stepCore(change)); // does not change term or vote
             }
         }
     }
@@ -316,16 +339,16 @@ final class RaftMember {
         }
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onFrame(InboundFrame frame) {
+    private Result onFrame(InboundFrame frame) {
         frame.release();
         return filter.decode(frame).map(this::onMessage).orElseGet(this::none);
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onPeerMessage(Message message) {
+    private Result onPeerMessage(Message message) {
         return filter.isValid(message) ? onMessage(message) : none();
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onMessage(Message message) {
+    private Result onMessage(Message message) {
         // Ignore granted pre-votes while waiting for an election permit. Other groups go first, and this member retries
         // later.
         boolean isLate =
@@ -359,7 +382,7 @@ final class RaftMember {
                         message, space, new AppendFilter.Log(log.start(), core.lastIndex(), core::hasInLog));
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onLogEvent(LogWriter.Event event) {
+    private Result onLogEvent(LogWriter.Event event) {
         if (event instanceof LogWriter.Durable durable) {
             // an older epoch may refer to entries that have since been truncated
             if (durable.epoch() == core.logEpoch()) {
@@ -378,14 +401,14 @@ final class RaftMember {
             return step(new Input.ChunkStored(
                     stored.received().bytes(), stored.received().endOffset()));
         } else if (event instanceof LogWriter.PrefixTruncated truncated) {
-            var effect = step(new Input.PrefixTruncated(truncated.start()));
+            var result = step(new Input.PrefixTruncated(truncated.start()));
             onPrefixTruncationDone();
-            return effect;
+            return result;
         }
-        return effects.unhandled();
+        return Done.UNHANDLED;
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onPropose(RaftCommand.Propose propose) {
+    private Result onPropose(RaftCommand.Propose propose) {
         if (core.isTransferring()) {
             queuedProposals.add(propose);
         } else {
@@ -400,8 +423,7 @@ final class RaftMember {
             owner.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
             return;
         }
-        Output out =
-                core.step(nowMillis(), new Input.Propose(propose.term(), propose.type(), List.of(propose.payload())));
+        Output out = stepCore(new Input.Propose(propose.term(), propose.type(), List.of(propose.payload())));
         owner.tell(new RaftEvent.ProposalAppended(
                 propose.proposalId(), out.append().get(out.append().size() - 1).index()));
         performSideEffects(out);
@@ -432,9 +454,7 @@ final class RaftMember {
                         position,
                         Configuration.bootstrap(group.bootstrapMembership()),
                         group.stateMachines().get(),
-                        actor.getSystem()
-                                .dispatchers()
-                                .lookup(DispatcherSelector.fromConfig(RaftContext.SNAPSHOT_DISPATCHER))),
+                        environment.snapshotBuilds()),
                 SnapshotBuilt::new);
     }
 
@@ -447,36 +467,41 @@ final class RaftMember {
         }
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onSnapshotBuilt(SnapshotBuilt built) {
+    private Result onSnapshotBuilt(SnapshotBuilt built) {
         Snapshot snapshot = built.snapshot();
         if (snapshot != null) {
             writer.tell(new LogWriter.TruncatePrefix(snapshot));
         } else {
             onPrefixTruncationDone();
-            actor.getLog().warn("{} cannot truncate its log prefix", group.id(), built.failure());
+            actor.log().warn("{} cannot truncate its log prefix", group.id(), built.failure());
             LogCorruption.find(built.failure())
-                    .ifPresent(problem -> actor.getSelf().tell(new RaftCommand.ReportCorruption(problem)));
+                    .ifPresent(problem -> actor.self().tell(new RaftCommand.ReportCorruption(problem)));
         }
         return none();
     }
 
     // Executing outputs
 
-    private Effect<PersistedHardState, PersistedHardState> none() {
-        return effects.none();
+    private Result none() {
+        return Done.HANDLED;
     }
 
-    private Effect<PersistedHardState, PersistedHardState> stepIf(Optional<Input> input) {
+    private Result stepIf(Optional<Input> input) {
         return input.map(this::step).orElseGet(this::none);
     }
 
-    private Effect<PersistedHardState, PersistedHardState> step(Input input) {
-        return perform(core.step(nowMillis(), input));
+    Result step(Input input) {
+        return perform(stepCore(input));
     }
 
-    private Effect<PersistedHardState, PersistedHardState> stepWithResponse(
-            Input input, Consumer<CommandResult> onResponse) {
+    private Output stepCore(Input input) {
         Output out = core.step(nowMillis(), input);
+        environment.stepObserver().accept(input, out);
+        return out;
+    }
+
+    private Result stepWithResponse(Input input, Consumer<CommandResult> onResponse) {
+        Output out = stepCore(input);
         out.result().ifPresent(onResponse);
         return perform(out);
     }
@@ -502,11 +527,11 @@ final class RaftMember {
     }
 
     /** Executes an output in the order that {@link Output} requires. */
-    private Effect<PersistedHardState, PersistedHardState> perform(Output out) {
+    private Result perform(Output out) {
         if (out.hardState().isPresent()) {
             PersistedHardState next = PersistedHardState.of(out.hardState().get());
             buffer.pause();
-            return effects.persist(next).thenRun(persisted -> {
+            return new Persist(next, () -> {
                 buffer.resume();
                 reportRecoveryChange(next.recovering());
                 performSideEffects(out);
@@ -521,9 +546,9 @@ final class RaftMember {
             context.openLogs().onRecovered(group.id());
             writer.tell(LogWriter.ClearLossMark.INSTANCE);
             boolean votes = core.membership().isVoter(core.self());
-            actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
+            actor.log().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
         } else if (recovering && !wasRecovering) {
-            actor.getLog()
+            actor.log()
                     .warn(
                             "{} runs on an outdated copy of its data; it cannot vote until it has caught up from"
                                     + " the other replicas",
@@ -545,10 +570,10 @@ final class RaftMember {
             notifyOwner(out);
             out.messages().forEach(this::send);
             for (Output.Replicate request : out.replicate()) {
-                sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
+                sender.send(request).ifPresent(sent -> pendingOutputs.add(stepCore(sent)));
             }
             for (Output.SendSnapshot request : out.sendSnapshot()) {
-                sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
+                sender.send(request).ifPresent(sent -> pendingOutputs.add(stepCore(sent)));
             }
             writeLog(out);
             out.storeChunk().ifPresent(chunk -> writer.tell(new LogWriter.StoreChunk(chunk)));
@@ -568,12 +593,12 @@ final class RaftMember {
         transferring = core.isTransferring();
         if (transferring && !wasTransferring && transfer == null) {
             if (isLeaving) {
-                actor.getLog()
+                actor.log()
                         .info(
                                 "{} is transferring leadership because it is being reassigned to other brokers",
                                 group.id());
             } else {
-                actor.getLog()
+                actor.log()
                         .warn(
                                 "{} is transferring leadership because its disk is lagging or unfit for a leader",
                                 group.id());
@@ -588,7 +613,7 @@ final class RaftMember {
      * the restart.
      */
     private void quarantineLog() {
-        actor.getLog()
+        actor.log()
                 .warn("{} is quarantining its corrupted log and will be rebuilt from the other replicas", group.id());
         quarantined = true;
         context.openLogs().unregister(group.id());
@@ -619,7 +644,7 @@ final class RaftMember {
 
     private void updateCachedLog(Output out) {
         out.install().ifPresent(snapshot -> {
-            actor.getLog()
+            actor.log()
                     .info(
                             "{} is installing a snapshot at index {}",
                             group.id(),
@@ -654,7 +679,7 @@ final class RaftMember {
                     change.leader().map(NodeId::value).map(OptionalInt::of).orElse(OptionalInt.empty());
             // Log at INFO only once a leader is known. When a broker dies, each of its groups goes through several
             // intermediate states.
-            actor.getLog()
+            actor.log()
                     .atLevel(leader.isPresent() ? Level.INFO : Level.DEBUG)
                     .addKeyValue("term", change.term())
                     .log(
@@ -692,7 +717,7 @@ final class RaftMember {
         if (deadlineMillis < scheduledMillis) {
             scheduledMillis = deadlineMillis;
             long delay = Math.max(0, deadlineMillis - nowMillis());
-            timers.startSingleTimer(Deadline.REACHED, Duration.ofMillis(delay));
+            actor.startTimer(Deadline.REACHED, Duration.ofMillis(delay));
         }
     }
 

@@ -12,6 +12,10 @@
  * <p>The owner gives the entries their meaning: it is either a partition replica or a replica of the cluster metadata.
  * {@code RaftGroup} describes one group, and {@code RaftContext} holds what all members on a broker share. Start
  * reading at {@code RaftCommand} and {@code RaftEvent}, then {@code RaftMember}.
+ *
+ * <p>The simulator runs {@code RaftMember} and {@code LogWriter} without an actor system. They and their parts must
+ * take the timers, threads, clocks and randomness that affect their behavior from {@code ActorHost},
+ * {@code RaftMember.Environment} and {@code RaftContext}. Otherwise a seed cannot be replayed.
  */
 @NullMarked
 package io.millrace.raft.runtime;

@@ -17,7 +17,7 @@ import java.util.function.Function;
 /** The open logs of a broker, ordered by replica name. Thread-safe. */
 public final class OpenLogs {
     private final ConcurrentSkipListMap<String, OpenLog> logs = new ConcurrentSkipListMap<>();
-    private final ReadAheadCache readAheadCache = new ReadAheadCache(ReadAheadCache.SLOTS);
+    private final ReadAheadCache readAheadCache;
     private final ValidatedSliceCache slices = new ValidatedSliceCache(ValidatedSliceCache.CAPACITY);
 
     private final Optional<RedoLog> redoLog;
@@ -30,6 +30,12 @@ public final class OpenLogs {
     }
 
     public OpenLogs(Optional<RedoLog> redoLog, Optional<ReplicaTable> table) {
+        this(redoLog, table, new ReadAheadCache(ReadAheadCache.SLOTS));
+    }
+
+    /** @param readAheadCache replaces the default cache, whose size depends on the heap */
+    public OpenLogs(Optional<RedoLog> redoLog, Optional<ReplicaTable> table, ReadAheadCache readAheadCache) {
+        this.readAheadCache = readAheadCache;
         this.redoLog = redoLog;
         this.table = table;
     }
