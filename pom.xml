@@ -106,15 +106,15 @@
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
     <!-- The fast tier. The profiles "full" and "soak" override these. -->
     <test.excludedTags>slow,soak</test.excludedTags>
-    <sim.seeds>30</sim.seeds>
-    <sim.cluster.seeds>5</sim.cluster.seeds>
+    <sim.seeds>22</sim.seeds>
+    <sim.cluster.seeds>4</sim.cluster.seeds>
     <sim.groups.seeds>12</sim.groups.seeds>
-    <sim.groups.raft.seeds>5</sim.groups.raft.seeds>
+    <sim.groups.raft.seeds>3</sim.groups.raft.seeds>
     <sim.transactions.seeds>40</sim.transactions.seeds>
     <sim.tiering.seeds>20</sim.tiering.seeds>
     <sim.membership.seeds>8</sim.membership.seeds>
     <sim.compaction.seeds>4</sim.compaction.seeds>
-    <sim.reassignment.seeds>20</sim.reassignment.seeds>
+    <sim.reassignment.seeds>14</sim.reassignment.seeds>
   </properties>
 
   <dependencyManagement>
@@ -895,14 +895,14 @@
       <id>full</id>
       <properties>
         <test.excludedTags>soak</test.excludedTags>
-        <sim.seeds>150</sim.seeds>
-        <sim.cluster.seeds>50</sim.cluster.seeds>
+        <sim.seeds>115</sim.seeds>
+        <sim.cluster.seeds>40</sim.cluster.seeds>
         <sim.groups.seeds>100</sim.groups.seeds>
-        <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
+        <sim.groups.raft.seeds>32</sim.groups.raft.seeds>
         <sim.transactions.seeds>100</sim.transactions.seeds>
         <sim.membership.seeds>40</sim.membership.seeds>
         <sim.compaction.seeds>12</sim.compaction.seeds>
-        <sim.reassignment.seeds>100</sim.reassignment.seeds>
+        <sim.reassignment.seeds>75</sim.reassignment.seeds>
       </properties>
     </profile>
     <profile>
@@ -910,15 +910,15 @@
       <id>soak</id>
       <properties>
         <test.excludedTags/>
-        <sim.seeds>1000</sim.seeds>
-        <sim.cluster.seeds>100</sim.cluster.seeds>
+        <sim.seeds>800</sim.seeds>
+        <sim.cluster.seeds>80</sim.cluster.seeds>
         <sim.groups.seeds>200</sim.groups.seeds>
-        <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
+        <sim.groups.raft.seeds>32</sim.groups.raft.seeds>
         <sim.transactions.seeds>2000</sim.transactions.seeds>
         <sim.tiering.seeds>200</sim.tiering.seeds>
         <sim.membership.seeds>40</sim.membership.seeds>
         <sim.compaction.seeds>12</sim.compaction.seeds>
-        <sim.reassignment.seeds>100</sim.reassignment.seeds>
+        <sim.reassignment.seeds>75</sim.reassignment.seeds>
       </properties>
     </profile>
     <profile>

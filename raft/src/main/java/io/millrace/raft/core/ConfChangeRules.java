@@ -6,7 +6,7 @@ import io.millrace.raft.membership.MembershipChange;
 import java.util.Optional;
 
 /** The rules for when a leader may start a membership change (Ongaro's Raft dissertation, §4.1). */
-class ConfChangeRules {
+final class ConfChangeRules {
     /**
      * Returns why the change cannot start now, or empty if it can.
      *
@@ -42,7 +42,7 @@ class ConfChangeRules {
      * term 3   1 is elected by 1, 4, 5 (a majority of C, none of which has D) and overwrites D
      * </pre>
      */
-    boolean committedInTerm(long firstIndexOfTerm, long commitIndex) {
+    private static boolean committedInTerm(long firstIndexOfTerm, long commitIndex) {
         return commitIndex >= firstIndexOfTerm;
     }
 }

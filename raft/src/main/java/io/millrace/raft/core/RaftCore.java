@@ -88,18 +88,6 @@ public final class RaftCore {
             TermHistory terms,
             Random random,
             long nowMillis) {
-        this(self, atStart, settings, hardState, terms, random, nowMillis, new ConfChangeRules());
-    }
-
-    RaftCore(
-            NodeId self,
-            Configuration atStart,
-            RaftSettings settings,
-            HardState hardState,
-            TermHistory terms,
-            Random random,
-            long nowMillis,
-            ConfChangeRules rules) {
         this.log = new RaftLog(terms, atStart, hardState.configurations());
         Invariant.check(
                 hardState.term() >= terms.last().term(),
@@ -107,7 +95,7 @@ public final class RaftCore {
                 terms.last().term(),
                 hardState.term());
         this.state = new RaftState(self, settings, hardState, log, random, nowMillis);
-        this.reconfiguration = new Reconfiguration(state, rules);
+        this.reconfiguration = new Reconfiguration(state, new ConfChangeRules());
         this.rebuild = new ReplicaRebuild(state, settings, reconfiguration, random);
         this.election = new Election(state, reconfiguration, rebuild);
         this.followerReplication = new FollowerReplication(state, rebuild);

@@ -1,6 +1,6 @@
 /**
  * One member of a Raft group as a deterministic state machine, without a thread, clock, disk, network or random source
- * of its own. The actor in {@code raft.runtime} and the simulator in the tests both drive it.
+ * of its own. {@code RaftMember} in {@code raft.runtime} drives it, both in a broker and in the simulator.
  *
  * <p>{@code RaftCore.step} takes an {@code Input}, routes it to one part of the protocol, and returns an
  * {@code Output}. Section numbers refer to Ongaro's dissertation.

@@ -52,6 +52,7 @@ public final class SimulatedStorage implements Storage {
     private int flushesUntilFault = -1;
     private int openFiles;
     private int operationsUntilHalt = -1;
+    private int flushesUntilHalt = -1;
     private @Nullable Runnable beforeRead;
     private int flushes;
     private int writes;
@@ -175,10 +176,18 @@ public final class SimulatedStorage implements Storage {
         clearFaults();
     }
 
+    /** Durably removes all files and faults. */
+    public synchronized void wipe() {
+        kill();
+        names.clear();
+        durableNames.clear();
+    }
+
     /** Removes all injected faults and the capacity limit. */
     public synchronized void clearFaults() {
         writesUntilFault = -1;
         flushesUntilFault = -1;
+        flushesUntilHalt = -1;
         operationsUntilHalt = -1;
         capacityBytes = Long.MAX_VALUE;
     }
@@ -201,6 +210,11 @@ public final class SimulatedStorage implements Storage {
      */
     public synchronized void haltAfter(int operations) {
         operationsUntilHalt = operations;
+    }
+
+    /** Like {@link #haltAfter}, but stops at the start of an fsync, after the given number of successful ones. */
+    public synchronized void haltAtFlush(int flushesBefore) {
+        flushesUntilHalt = flushesBefore;
     }
 
     /** Returns whether operations fail because of {@link #haltAfter}. */
@@ -461,6 +475,9 @@ public final class SimulatedStorage implements Storage {
         public void flush() throws IOException {
             synchronized (SimulatedStorage.this) {
                 check();
+                if (flushesUntilHalt >= 0 && flushesUntilHalt-- == 0) {
+                    operationsUntilHalt = 0;
+                }
                 halt();
                 flushes++;
                 if (shouldFail(Fault.FLUSH)) {

@@ -30,7 +30,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     private int disksLost;
 
     Broker(NodeId id, Environment environment, SimulatedBrokers<P> cluster, SplittableRandom random) {
-        super(environment.timeline);
+        super(environment, random.split());
         this.id = id;
         this.environment = environment;
         this.cluster = cluster;
@@ -103,11 +103,6 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     }
 
     @Override
-    void powerLost() {
-        crashProcess(true);
-    }
-
-    /** Crashes the process and schedules its restart. */
     void crashProcess(boolean powerLoss) {
         if (process == null) {
             return;
@@ -116,9 +111,8 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
         paused = false;
         environment.trace.lane(id, Trace.Lane.DOWN);
         environment.note("broker " + id + (powerLoss ? " loses power" : " is killed"));
-        List<SimulatedMember> running = List.copyOf(members);
         members.clear();
-        running.forEach(member -> member.stop(powerLoss));
+        stopProcess(powerLoss);
         clock.setFrozen(false);
         environment.timeline.after(cluster.downMicros(random), this::start);
     }
@@ -126,6 +120,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     /** Crashes the broker and wipes its disk. */
     void loseDisk() {
         crashProcess(true);
+        disk.wipe();
         disksLost++;
         environment.note("broker " + id + " loses its disk");
         cluster.membersOn(id).forEach(SimulatedMember::loseWholeDisk);
@@ -138,7 +133,7 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
             environment.trace.lane(id, Trace.Lane.PAUSED);
             environment.note("broker " + id + " pauses for " + micros / 1_000 + " ms");
             clock.setFrozen(freezeClock);
-            running().forEach(shell -> shell.pause(micros, freezeClock));
+            running().forEach(replica -> replica.pause(micros, freezeClock));
             environment.timeline.after(micros, () -> {
                 if (run == startCount) {
                     resume();
@@ -153,13 +148,13 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
             environment.trace.lane(id, Trace.Lane.UP);
             clock.setFrozen(false);
             members.forEach(SimulatedMember::start);
-            running().forEach(Shell::resume);
+            running().forEach(RunningReplica::resume);
         }
     }
 
-    private List<Shell> running() {
+    private List<RunningReplica> running() {
         return members.stream()
-                .map(SimulatedMember::shell)
+                .map(SimulatedMember::replica)
                 .filter(Objects::nonNull)
                 .toList();
     }

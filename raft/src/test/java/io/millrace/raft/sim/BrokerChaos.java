@@ -1,7 +1,5 @@
 package io.millrace.raft.sim;
 
-import io.millrace.raft.message.Input;
-import io.millrace.raft.model.NodeId;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.environment.FaultProfile;
 import java.util.List;
@@ -33,14 +31,15 @@ final class BrokerChaos extends FaultInjector {
             case KILL -> broker.crashProcess(false);
             case POWER_FAILURE -> broker.crashProcess(true);
             case POWER_FAILURE_OF_ALL -> brokers.all().forEach(each -> each.crashProcess(true));
-            case POWER_FAILURE_IN_DISK_OPERATION ->
+            case POWER_FAILURE_IN_DISK_OPERATION -> {
                 anyOf(brokers.membersOn(broker.id)).disk.storage().haltAfter(random.nextInt(12));
-            case SLOW_DISK -> slowDisk(broker.id);
+                broker.disk.anySharedDirectory().haltAfter(random.nextInt(48));
+            }
+            case SLOW_DISK -> broker.disk.setLatencyMicrosMax(random.nextInt(3) == 0 ? 1_500_000 : 4_000);
             case LOST_DISK -> {
                 return loseDisk(broker);
             }
-            case TRANSFER_REQUESTED ->
-                leaders().forEach(leader -> leader.deliver(new Input.TransferLeadership(anyNode())));
+            case TRANSFER_REQUESTED -> leaders().forEach(leader -> leader.transferLeadership(anyNode()));
             case PREFIX_TRUNCATION_REQUESTED ->
                 running().forEach(member -> member.partition().truncatePrefix());
             default -> throw new IllegalArgumentException(fault + " cannot be injected into a broker");
@@ -48,22 +47,14 @@ final class BrokerChaos extends FaultInjector {
         return true;
     }
 
-    private List<Shell> running() {
+    private List<RunningReplica> running() {
         return brokers.worlds().stream()
-                .flatMap(group -> group.shells().stream())
+                .flatMap(group -> group.replicas().stream())
                 .toList();
     }
 
-    private List<Shell> leaders() {
-        return running().stream().filter(Shell::considersItselfLeader).toList();
-    }
-
-    private void slowDisk(NodeId broker) {
-        long micros = random.nextInt(3) == 0 ? 1_500_000 : 4_000;
-        brokers.membersOn(broker).stream()
-                .map(SimulatedMember::shell)
-                .filter(Objects::nonNull)
-                .forEach(shell -> shell.setDiskLatencyMicrosMax(micros));
+    private List<RunningReplica> leaders() {
+        return running().stream().filter(RunningReplica::considersItselfLeader).toList();
     }
 
     /** Wipes the broker's disk, but only if every group can tolerate the loss. */

@@ -1,8 +1,8 @@
 package io.millrace.raft.sim;
 
 import io.millrace.raft.log.SimulatedStorage;
-import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.environment.FaultProfile;
 import java.util.ArrayList;
@@ -61,13 +61,13 @@ final class Chaos extends FaultInjector {
         }
         boolean any = false;
         boolean leadersOnly = random.nextInt(3) == 0; // pause leaders long enough for the others to elect a new one
-        for (Shell shell : world.shells()) {
-            if (leadersOnly && shell.considersItselfLeader()) {
-                shell.pause(1_000_000 + random.nextLong(2_000_000), freezeClock);
+        for (RunningReplica replica : world.replicas()) {
+            if (leadersOnly && replica.considersItselfLeader()) {
+                replica.pause(1_000_000 + random.nextLong(2_000_000), freezeClock);
                 any = true;
             } else if (!leadersOnly && random.nextInt(3) == 0) {
                 long micros = random.nextLong(random.nextBoolean() ? 200_000 : 3_000_000);
-                shell.pause(micros, freezeClock);
+                replica.pause(micros, freezeClock);
                 any = true;
             }
         }
@@ -75,7 +75,7 @@ final class Chaos extends FaultInjector {
     }
 
     private boolean crash(boolean powerLoss) {
-        List<Shell> running = world.shells();
+        List<RunningReplica> running = world.replicas();
         if (running.isEmpty()) {
             return false;
         }
@@ -87,18 +87,18 @@ final class Chaos extends FaultInjector {
     }
 
     private boolean crashAll() {
-        world.shells().forEach(shell -> shell.member.crash(true));
+        world.replicas().forEach(replica -> replica.member.crash(true));
         return true;
     }
 
     /** Makes several members campaign at about the same time, as if they had the same timeout. */
     private boolean campaign() {
         long micros = random.nextLong(1_200_000);
-        for (Shell shell : world.shells()) {
-            if (shell.core().membership().isVoter(shell.id()) && random.nextBoolean()) {
+        for (RunningReplica replica : world.replicas()) {
+            if (replica.core().membership().isVoter(replica.id()) && random.nextBoolean()) {
                 world.timeline.after(micros + random.nextLong(5_000), () -> {
                     if (!hasStopped()) {
-                        shell.deliver(new Input.Campaign());
+                        replica.tell(RaftCommand.Campaign.INSTANCE);
                     }
                 });
             }
@@ -149,9 +149,9 @@ final class Chaos extends FaultInjector {
     }
 
     private static void rearm(SimulatedMember member) {
-        Shell shell = member.shell();
-        if (shell != null) {
-            shell.arm();
+        RunningReplica replica = member.replica();
+        if (replica != null) {
+            replica.onClockChanged();
         }
     }
 
@@ -165,31 +165,36 @@ final class Chaos extends FaultInjector {
         SimulatedMember member = anyOf(members());
         world.trace.fault(member.id, description);
         fault.applyTo(member.disk.storage());
+        if (random.nextBoolean()) {
+            SimulatedMember other = anyOf(members());
+            world.trace.fault(other.id, description + " in the redo log or the replica table");
+            fault.applyTo(other.machine.disk.anySharedDirectory());
+        }
         return true;
     }
 
     private boolean slowDisks() {
-        for (Shell shell : world.shells()) {
+        for (RunningReplica replica : world.replicas()) {
             long micros = random.nextInt(3) == 0 ? 1_500_000 : 4_000;
-            shell.setDiskLatencyMicrosMax(micros);
-            world.trace.fault(shell.id(), "a sync takes up to " + micros + " µs");
+            replica.setDiskLatencyMicrosMax(micros);
+            world.trace.fault(replica.id(), "a sync takes up to " + micros + " µs");
         }
         return true;
     }
 
     private boolean fillDisk() {
         SimulatedMember member = anyOf(members());
-        SimulatedStorage disk = member.disk.storage();
-        disk.limitTo(disk.usedBytes() + random.nextInt(2_000));
         world.trace.fault(member.id, "the disk is nearly full");
-        world.timeline.after(random.nextLong(4_000_000), () -> disk.limitTo(Long.MAX_VALUE));
+        List<SimulatedStorage> directories = List.of(member.disk.storage(), member.machine.disk.anySharedDirectory());
+        directories.forEach(disk -> disk.limitTo(disk.usedBytes() + random.nextInt(2_000)));
+        world.timeline.after(
+                random.nextLong(4_000_000), () -> directories.forEach(disk -> disk.limitTo(Long.MAX_VALUE)));
         return true;
     }
 
     /**
-     * Flips a bit in data that is flushed and proven durable by a later flushed frame, because other corruption looks
-     * like a torn write. It requires a healthy majority of voters, or the group might never elect a leader again. It is
-     * disabled in reassignment scenarios, because a leader cannot know of undetected corruption and may make the
+     * Flips a bit in a log. It requires a healthy majority of voters, or the group might never elect a leader again.
+     * It is disabled in reassignment scenarios, because a leader cannot know of undetected corruption and may make the
      * affected member one of only two voters.
      */
     private boolean flipBit() {
@@ -217,17 +222,23 @@ final class Chaos extends FaultInjector {
 
     // Membership
 
-    private List<Shell> leaders() {
-        return world.shells().stream().filter(Shell::considersItselfLeader).toList();
+    private List<RunningReplica> leaders() {
+        return world.replicas().stream()
+                .filter(RunningReplica::considersItselfLeader)
+                .toList();
     }
 
     private boolean transferLeadership() {
-        List<Shell> leaders = leaders();
+        List<RunningReplica> leaders = leaders();
         if (leaders.isEmpty()) {
             return false;
         }
         boolean yields = random.nextInt(4) == 0;
-        anyOf(leaders).deliver(yields ? new Input.YieldLeadership() : new Input.TransferLeadership(anyNode()));
+        if (yields) {
+            anyOf(leaders).tell(RaftCommand.YieldLeadership.INSTANCE);
+        } else {
+            anyOf(leaders).transferLeadership(anyNode());
+        }
         return true;
     }
 
@@ -242,18 +253,18 @@ final class Chaos extends FaultInjector {
             target.add(anyNode());
         }
         world.setTarget(target);
-        world.shells()
-                .forEach(shell ->
+        world.replicas()
+                .forEach(replica ->
                         world.timeline.after(random.nextLong(random.nextBoolean() ? 10_000 : 2_000_000), () -> {
                             if (target.equals(world.target())) {
-                                shell.deliver(new Input.TargetVoters(target));
+                                replica.tell(new RaftCommand.SetTarget(target));
                             }
                         }));
         return true;
     }
 
     private boolean changeMembers() {
-        List<Shell> leaders = leaders();
+        List<RunningReplica> leaders = leaders();
         if (leaders.isEmpty()) {
             return false;
         }
@@ -262,12 +273,12 @@ final class Chaos extends FaultInjector {
     }
 
     private boolean truncatePrefix() {
-        List<Shell> running = world.shells();
+        List<RunningReplica> running = world.replicas();
         if (running.isEmpty()) {
             return false;
         }
-        Shell shell = anyOf(random.nextBoolean() || leaders().isEmpty() ? running : leaders());
-        shell.cleaner().ifPresentOrElse(SimulatedCleaner::deleteRecords, shell.partition()::truncatePrefix);
+        RunningReplica replica = anyOf(random.nextBoolean() || leaders().isEmpty() ? running : leaders());
+        replica.cleaner().ifPresentOrElse(SimulatedCleaner::deleteRecords, replica.partition()::truncatePrefix);
         return true;
     }
 }

@@ -56,7 +56,7 @@ final class Clients {
 
     /** Appends one batch. Does nothing if no member considers itself the leader. */
     void produce() {
-        Shell leader = randomLeader();
+        RunningReplica leader = randomLeader();
         if (leader != null) {
             int records = uniformSize ? 1 : 1 + random.nextInt(3);
             int paddingBytes = uniformSize ? 0 : random.nextInt(32);
@@ -69,7 +69,7 @@ final class Clients {
     }
 
     private void fetch() {
-        Shell leader = randomLeader();
+        RunningReplica leader = randomLeader();
         if (leader != null && !world.behavior.compacts()) { // CompactionChecks reads a compacted partition.
             leader.partition().fetch();
         }
@@ -77,13 +77,13 @@ final class Clients {
 
     /** Reads the end offset on any member, preferring leaders. */
     private void readEnd() {
-        Shell leader = random.nextBoolean() ? randomLeader() : null;
+        RunningReplica leader = random.nextBoolean() ? randomLeader() : null;
         if (leader != null) {
             leader.partition().readEnd();
             return;
         }
-        List<Shell> running = world.members.values().stream()
-                .map(SimulatedMember::shell)
+        List<RunningReplica> running = world.members.values().stream()
+                .map(SimulatedMember::replica)
                 .filter(Objects::nonNull)
                 .toList();
         if (!running.isEmpty()) {
@@ -91,12 +91,12 @@ final class Clients {
         }
     }
 
-    private @Nullable Shell randomLeader() {
-        List<Shell> leaders = new ArrayList<>();
+    private @Nullable RunningReplica randomLeader() {
+        List<RunningReplica> leaders = new ArrayList<>();
         for (SimulatedMember member : world.members.values()) {
-            Shell shell = member.shell();
-            if (shell != null && shell.partition().isServing()) {
-                leaders.add(shell);
+            RunningReplica replica = member.replica();
+            if (replica != null && replica.partition().isServing()) {
+                leaders.add(replica);
             }
         }
         return leaders.isEmpty() ? null : leaders.get(random.nextInt(leaders.size()));

@@ -1,7 +1,7 @@
 package io.millrace.raft.sim;
 
-import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.sim.environment.FaultProfile;
 import java.util.Map;
 import java.util.Objects;
@@ -19,7 +19,7 @@ final class FailureDetector {
     private static final long CHECK_INTERVAL_MICROS_MAX = 1_500_000;
     private static final long CONNECTION_DELAY_MICROS_MAX = 50_000;
 
-    private final Shell shell;
+    private final RunningReplica replica;
     private final World world;
     private final SplittableRandom random;
     /** The start count of each node that is considered reachable. */
@@ -27,8 +27,8 @@ final class FailureDetector {
     /** The nodes that were silent at the last check. */
     private final Set<NodeId> suspected = new TreeSet<>();
 
-    FailureDetector(Shell shell, World world, SplittableRandom random) {
-        this.shell = shell;
+    FailureDetector(RunningReplica replica, World world, SplittableRandom random) {
+        this.replica = replica;
         this.world = world;
         this.random = random;
     }
@@ -42,12 +42,12 @@ final class FailureDetector {
     }
 
     boolean isReachable(NodeId node) {
-        return node.equals(shell.id()) || reachable.containsKey(node);
+        return node.equals(replica.id()) || reachable.containsKey(node);
     }
 
     /** Usually notices at once that a process has opened or closed its connections. A power failure closes none. */
     void onConnectionsChanged(SimulatedMember other) {
-        if (!world.network.isCut(other.id, shell.id()) && random.nextInt(10) > 0) {
+        if (!world.network.isCut(other.id, replica.id()) && random.nextInt(10) > 0) {
             world.timeline.after(1 + random.nextLong(CONNECTION_DELAY_MICROS_MAX), () -> {
                 suspected.add(other.id);
                 check(other);
@@ -57,7 +57,7 @@ final class FailureDetector {
 
     private void scheduleCheck() {
         world.timeline.after(1 + random.nextLong(CHECK_INTERVAL_MICROS_MAX), () -> {
-            if (!shell.hasStopped()) {
+            if (!replica.hasStopped()) {
                 world.members.values().forEach(this::check);
                 scheduleCheck();
             }
@@ -65,7 +65,7 @@ final class FailureDetector {
     }
 
     private void check(SimulatedMember other) {
-        if (!shell.isRunning() || other.id.equals(shell.id()) || !world.behavior.detectsFailures()) {
+        if (!replica.isRunning() || other.id.equals(replica.id()) || !world.behavior.detectsFailures()) {
             return;
         }
         if (!isHeard(other)) {
@@ -78,11 +78,11 @@ final class FailureDetector {
         if (!Objects.equals(reachable.get(other.id), other.startCount())) {
             reportUnreachable(other.id);
             reachable.put(other.id, other.startCount());
-            shell.deliver(new Input.PeerReachable(other.id));
+            replica.tell(new RaftCommand.ReachabilityChanged(other.id.value(), true));
         } else if (injectsReport()) {
             reportUnreachable(other.id); // a false positive, which the next check corrects
         } else if (injectsReport()) {
-            shell.deliver(new Input.PeerReachable(other.id)); // a new route
+            replica.tell(new RaftCommand.ReachabilityChanged(other.id.value(), true)); // a new route
         }
     }
 
@@ -92,16 +92,16 @@ final class FailureDetector {
 
     private void reportUnreachable(NodeId node) {
         if (reachable.remove(node) != null) {
-            shell.deliver(new Input.PeerUnreachable(node));
+            replica.tell(new RaftCommand.ReachabilityChanged(node.value(), false));
         }
     }
 
     private boolean isHeard(SimulatedMember other) {
-        Shell running = other.shell();
+        RunningReplica running = other.replica();
         return !world.behavior.detectsFailures()
                 || (running != null
                         && running.isRunning()
-                        && !world.network.isCut(shell.id(), other.id)
-                        && !world.network.isCut(other.id, shell.id()));
+                        && !world.network.isCut(replica.id(), other.id)
+                        && !world.network.isCut(other.id, replica.id()));
     }
 }

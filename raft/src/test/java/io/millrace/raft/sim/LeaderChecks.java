@@ -3,10 +3,10 @@ package io.millrace.raft.sim;
 import io.millrace.raft.leader.RaftStatus;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.Input;
-import io.millrace.raft.message.Output;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.model.Role;
+import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.sim.model.Batches;
 import io.millrace.raft.sim.model.Property;
 import java.util.HashMap;
@@ -47,7 +47,7 @@ final class LeaderChecks {
                 world.scenario.faults().hasOnlySlowDisks() && settings.quiesceAfterMillis() == RaftSettings.NEVER;
     }
 
-    void roleChanged(NodeId node, Output.RoleChange change) {
+    void roleChanged(NodeId node, RaftEvent.RoleChanged change) {
         boolean onlySlowDisks = onlyDisksAreSlow && world.faults.equals(world.scenario.faults());
         boolean settled = electedMicros != Long.MAX_VALUE
                 && world.timeline.nowMicros() > Math.max(electedMicros, transferMicros) + SETTLE_MICROS;
@@ -76,26 +76,26 @@ final class LeaderChecks {
         }
     }
 
-    void stepped(Shell shell, Input input) {
-        if (!shell.considersItselfLeader()) {
-            quiesced.remove(shell.id());
+    void stepped(RunningReplica replica, Input input) {
+        if (!replica.considersItselfLeader()) {
+            quiesced.remove(replica.id());
             return;
         }
-        if (shell.core().isQuiesced()) {
-            quiesced.add(shell.id());
-        } else if (quiesced.remove(shell.id())) {
-            world.members.keySet().forEach(member -> recordContact(shell.id(), member));
+        if (replica.core().isQuiesced()) {
+            quiesced.add(replica.id());
+        } else if (quiesced.remove(replica.id())) {
+            world.members.keySet().forEach(member -> recordContact(replica.id(), member));
         } else if (input instanceof Input.Received received
-                && received.message().term() == shell.core().term()) {
-            recordContact(shell.id(), received.message().from());
+                && received.message().term() == replica.core().term()) {
+            recordContact(replica.id(), received.message().from());
         } else if (input instanceof Input.TimePassed) {
-            checkQuorum(shell);
+            checkQuorum(replica);
         } else if (input instanceof Input.Sent) {
-            checkInflightLimit(shell);
+            checkInflightLimit(replica);
         }
     }
 
-    private void checkQuorum(Shell leader) {
+    private void checkQuorum(RunningReplica leader) {
         Membership membership = leader.core().membership();
         if (!membership.equals(memberships.put(leader.id(), membership))) {
             membership.voters().forEach(voter -> recordContact(leader.id(), voter)); // some voters may be new
@@ -116,7 +116,7 @@ final class LeaderChecks {
                 timeoutMillis);
     }
 
-    private void checkInflightLimit(Shell leader) {
+    private void checkInflightLimit(RunningReplica leader) {
         for (Map.Entry<NodeId, RaftStatus.Peer> peer :
                 leader.core().status().peers().entrySet()) {
             long limit =

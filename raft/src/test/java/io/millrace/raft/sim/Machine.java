@@ -1,14 +1,22 @@
 package io.millrace.raft.sim;
 
+import io.millrace.raft.log.redo.MachineDisk;
 import io.millrace.raft.sim.environment.NodeClock;
-import io.millrace.raft.sim.environment.Timeline;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
 
 /** The machine on which a member runs. In this base class, it hosts one member, which restarts after each crash. */
 class Machine {
     final NodeClock clock;
 
-    Machine(Timeline timeline) {
-        this.clock = new NodeClock(timeline);
+    final MachineDisk disk;
+    /** The members that have a directory on the disk, whether they run or not. */
+    final List<SimulatedMember> hosted = new ArrayList<>();
+
+    Machine(Environment environment, SplittableRandom random) {
+        this.clock = new NodeClock(environment.timeline);
+        this.disk = new MachineDisk(environment.timeline, environment.counts, random, () -> crashProcess(true));
     }
 
     /**
@@ -20,8 +28,16 @@ class Machine {
         member.crash(powerLoss);
     }
 
-    /** Called when power has failed during a member's disk operation and that member has stopped. */
-    void powerLost() {}
+    /** Crashes the process and schedules its restart. */
+    void crashProcess(boolean powerLoss) {
+        stopProcess(powerLoss);
+        hosted.forEach(SimulatedMember::restartLater);
+    }
+
+    /** Crashes the process without a restart. */
+    final void stopProcess(boolean powerLoss) {
+        disk.crash(powerLoss, () -> hosted.forEach(member -> member.onProcessEnded(powerLoss)));
+    }
 
     /** Returns whether this stopped member may start. */
     boolean mayStart(SimulatedMember member) {

@@ -6,7 +6,6 @@ import io.millrace.raft.membership.MembershipChange.AddLearner;
 import io.millrace.raft.membership.MembershipChange.Demote;
 import io.millrace.raft.membership.MembershipChange.Promote;
 import io.millrace.raft.membership.MembershipChange.Remove;
-import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,8 +25,8 @@ final class MembershipChanges {
     }
 
     /** Requests a random plausible change from a member that may be the leader. */
-    void requestRandomChange(Shell shell) {
-        Membership current = shell.core().membership();
+    void requestRandomChange(RunningReplica replica) {
+        Membership current = replica.core().membership();
         List<NodeId> all = new ArrayList<>(world.members.keySet());
         NodeId any = all.get(random.nextInt(all.size()));
         MembershipChange change;
@@ -38,7 +37,7 @@ final class MembershipChanges {
         } else {
             change = random.nextBoolean() ? new Demote(any) : new Remove(any);
         }
-        shell.deliver(new Input.ChangeMembership(change));
+        replica.changeMembership(change);
     }
 
     /**

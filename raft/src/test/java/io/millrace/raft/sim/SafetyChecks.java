@@ -5,12 +5,12 @@ import io.millrace.raft.membership.Membership;
 import io.millrace.raft.membership.MembershipCodec;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message;
-import io.millrace.raft.message.Output;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Role;
+import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.sim.environment.Hashing;
 import io.millrace.raft.sim.environment.Trace;
 import io.millrace.raft.sim.model.ObservableStateMachine;
@@ -106,7 +106,7 @@ final class SafetyChecks {
 
     // Elections
 
-    void roleChanged(NodeId node, int run, Output.RoleChange change) {
+    void roleChanged(NodeId node, int run, RaftEvent.RoleChanged change) {
         if (change.role() != Role.LEADER) {
             return;
         }
@@ -174,7 +174,7 @@ final class SafetyChecks {
     // Messages
 
     /** Checks a message when it is sent, before any fault can affect it. */
-    void sent(Shell sender, Message message) {
+    void sent(RunningReplica sender, Message message) {
         HardState durable = sender.member.journal.durable();
         if (message instanceof Message.PreVoteRequest
                 || (message instanceof Message.PreVoteResponse response && response.granted())) {
@@ -207,7 +207,7 @@ final class SafetyChecks {
                 Trace.describe(message));
     }
 
-    private void checkAcknowledgedIsDurable(Shell sender, Message.AppendAccepted accepted) {
+    private void checkAcknowledgedIsDurable(RunningReplica sender, Message.AppendAccepted accepted) {
         List<Entry> disk = sender.member.disk.synced();
         long index = accepted.matchIndex();
         check(
@@ -295,22 +295,22 @@ final class SafetyChecks {
      * Checks that a member uses the last configuration in its log. A recovering member is exempt, because it may have
      * lost its journal but not its log.
      */
-    void checkConfigurationMatchesLog(Shell shell) {
-        if (!shell.core().isRecovered()) {
+    void checkConfigurationMatchesLog(RunningReplica replica) {
+        if (!replica.core().isRecovered()) {
             return;
         }
-        Membership expected = latestIn(configurationsOf(shell.id()));
+        Membership expected = latestIn(configurationsOf(replica.id()));
         check(
-                shell.core().membership().equals(expected),
+                replica.core().membership().equals(expected),
                 Property.CONFIGURATION_MATCHES_LOG,
                 "%s uses the membership %s, but its log has %s",
-                shell.id(),
-                shell.core().membership(),
+                replica.id(),
+                replica.core().membership(),
                 expected);
     }
 
     /** Checks a membership change before its entry is appended. */
-    void changeStarted(Shell leader, List<Entry> appended) {
+    void changeStarted(RunningReplica leader, List<Entry> appended) {
         long commitIndex = leader.core().commitIndex();
         boolean inTerm = commitIndex > 0
                 && leader.entryAt(commitIndex).term() == leader.core().term();
@@ -340,9 +340,9 @@ final class SafetyChecks {
         Stream<Membership> appended = appendedConfigurations.tailMap((long) committed.size(), false).values().stream()
                 .flatMap(Set::stream);
         Stream<Membership> started = world.members.values().stream()
-                .map(SimulatedMember::shell)
+                .map(SimulatedMember::replica)
                 .filter(Objects::nonNull)
-                .map(shell -> shell.core().membership());
+                .map(replica -> replica.core().membership());
         return Stream.of(Stream.of(latestIn(committedConfigurations)), appended, started)
                 .flatMap(each -> each);
     }
@@ -351,7 +351,7 @@ final class SafetyChecks {
      * Returns whether the entry is on a majority. A leader may start the next change in the step that commits, so the
      * previous configuration counts too.
      */
-    private boolean isOnMajority(Shell by, Entry entry) {
+    private boolean isOnMajority(RunningReplica by, Entry entry) {
         NavigableMap<Long, Membership> known = configurationsOf(by.id());
         return isOnMajority(latestIn(known), entry)
                 || (!known.isEmpty() && isOnMajority(latestIn(known.headMap(known.lastKey(), false)), entry));
@@ -412,7 +412,7 @@ final class SafetyChecks {
         return committed.get((int) index - 1);
     }
 
-    void committed(Shell by, long upTo) {
+    void committed(RunningReplica by, long upTo) {
         NodeId node = by.id();
         Long before = commitIndex.put(node, upTo);
         long from = before == null ? 0 : before;
@@ -450,7 +450,7 @@ final class SafetyChecks {
         }
     }
 
-    private void committedFirst(Shell by, Entry entry, long chain) {
+    private void committedFirst(RunningReplica by, Entry entry, long chain) {
         committed.add(new Committed(entry, chain, by.core().term()));
         recordAcknowledged(by.id(), by.core().term(), entry.index());
         if (entry.type() == EntryType.DATA) {
@@ -588,8 +588,8 @@ final class SafetyChecks {
     /** Checks that all queues are bounded. Called after each event. */
     void checkBounded() {
         for (SimulatedMember member : world.members.values()) {
-            Shell shell = member.shell();
-            String overflow = shell == null ? null : shell.partition().overflow();
+            RunningReplica replica = member.replica();
+            String overflow = replica == null ? null : replica.partition().overflow();
             if (overflow != null) {
                 check(false, Property.BOUNDED, "%s: %s", member.id, overflow);
             }
@@ -599,11 +599,11 @@ final class SafetyChecks {
     // Final checks
 
     /** Returns whether these members have identical logs that are fully committed and applied. */
-    boolean areEqual(List<Shell> members) {
+    boolean areEqual(List<RunningReplica> members) {
         return members.stream()
-                .allMatch(shell ->
-                        logOf(shell.id()).isEqualTo(logOf(members.get(0).id()))
-                                && shell.core().commitIndex() == shell.lastIndex()
-                                && shell.partition().appliedIndex() == shell.lastIndex());
+                .allMatch(replica ->
+                        logOf(replica.id()).isEqualTo(logOf(members.get(0).id()))
+                                && replica.core().commitIndex() == replica.lastIndex()
+                                && replica.partition().appliedIndex() == replica.lastIndex());
     }
 }

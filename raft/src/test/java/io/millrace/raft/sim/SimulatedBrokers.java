@@ -92,7 +92,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
                 nodes(voters),
                 Scenario.ofSeed(random.nextLong(), 3)
                         .onBrokers(healed ? FaultProfile.NONE : faults, requestEveryMicros),
-                ShellBehavior.CORRECT,
+                ModelBehavior.CORRECT,
                 unchecked,
                 stateMachines,
                 random.split());

@@ -17,7 +17,7 @@ import java.util.SplittableRandom;
 final class SimulatedCleaner {
     private static final int CONCURRENT_EVENTS_MAX = 300;
 
-    private final Shell shell;
+    private final RunningReplica replica;
     private final World world;
     private final SegmentedLog log;
     private final SplittableRandom random;
@@ -27,8 +27,8 @@ final class SimulatedCleaner {
     /** The number of batches after which the current round lets other events run. */
     private int batchesUntilYield;
 
-    SimulatedCleaner(Shell shell, World world, SegmentedLog log, SplittableRandom random) {
-        this.shell = shell;
+    SimulatedCleaner(RunningReplica replica, World world, SegmentedLog log, SplittableRandom random) {
+        this.replica = replica;
         this.world = world;
         this.log = log;
         this.random = random;
@@ -43,10 +43,10 @@ final class SimulatedCleaner {
 
     private void schedule() {
         world.timeline.after(1 + random.nextLong(intervalMicrosMax), () -> {
-            if (shell.isRunning()) {
+            if (replica.isRunning()) {
                 run(this::clean);
             }
-            if (!shell.hasStopped()) {
+            if (!replica.hasStopped()) {
                 schedule();
             }
         });
@@ -62,47 +62,47 @@ final class SimulatedCleaner {
         } catch (EntriesUnavailableException e) {
             world.counts.count(Fault.CLEANING_ABANDONED);
         } catch (LogCorruptedException e) {
-            if (!shell.hasStopped()) {
-                shell.readFailed(e);
+            if (!replica.hasStopped()) {
+                replica.readFailed(e);
             }
         } catch (IOException e) {
             world.counts.count(Fault.CLEANING_ABANDONED);
-            if (!shell.hasStopped() && shell.member.disk.storage().isHalted()) {
-                shell.failed(e);
+            if (!replica.hasStopped() && replica.member.machine.disk.isHalted()) {
+                replica.member.machine.crashProcess(true);
             }
         }
     }
 
     private void clean() throws IOException {
-        long stableIndex = world.behavior.cleanUpTo(shell.stableIndex(), shell.lastIndex());
+        long stableIndex = world.behavior.cleanUpTo(replica.stableIndex(), replica.lastIndex());
         long logStartOffset = world.compaction.logStartOffset();
         log.compacted().deleteIfBelow(logStartOffset);
         Optional<Compaction.Round> plan = cleaner.plan(stableIndex, logStartOffset);
         if (plan.isPresent()) {
             batchesUntilYield = random.nextInt(4) == 0 ? 1 + random.nextInt(20) : -1;
             if (world.behavior.truncatesBeforeCleaning()) {
-                shell.truncatePrefix(plan.get().lastIndex());
+                replica.truncatePrefix(plan.get().lastIndex());
             }
             int keysMax = random.nextBoolean() ? 1 + random.nextInt(4) : 1_000;
             if (plan.get().clean(keysMax, this::onBatch)) {
                 world.counts.count(Fault.LOG_CLEANED);
             }
         }
-        if (!shell.hasStopped()) {
+        if (!replica.hasStopped()) {
             check();
             cleaner.lastReplacedIndex(stableIndex).ifPresent(this::truncateIfApplied);
         }
     }
 
     private void truncateIfApplied(long index) {
-        shell.truncatePrefix(Math.min(index, shell.partition().appliedIndex()));
+        replica.truncatePrefix(Math.min(index, replica.partition().appliedIndex()));
     }
 
     /** Deletes a random prefix of the records, as retention and DeleteRecords do. */
     void deleteRecords() {
-        long index = Math.min(shell.stableIndex(), shell.partition().appliedIndex());
+        long index = Math.min(replica.stableIndex(), replica.partition().appliedIndex());
         if (index > 0 && world.compaction.deleteUpTo(index, random)) {
-            shell.truncatePrefix(index);
+            replica.truncatePrefix(index);
         }
     }
 
@@ -112,7 +112,7 @@ final class SimulatedCleaner {
     }
 
     private void check() throws IOException {
-        world.compaction.checkReplica(shell.id(), log, shell.stableIndex());
+        world.compaction.checkReplica(replica.id(), log, replica.stableIndex());
     }
 
     /** Simulates concurrency by running other events, such as a crash or a snapshot, in the middle of a round. */
@@ -122,7 +122,7 @@ final class SimulatedCleaner {
                 world.environment.next();
             }
         }
-        if (shell.hasStopped()) {
+        if (replica.hasStopped()) {
             throw new IOException("the member has stopped");
         }
     }

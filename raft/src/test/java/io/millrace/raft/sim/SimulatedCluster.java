@@ -1,8 +1,8 @@
 package io.millrace.raft.sim;
 
-import io.millrace.raft.message.Input;
 import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.RaftSettings;
+import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.sim.environment.FaultCounts;
 import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.model.HashingStateMachine;
@@ -43,7 +43,7 @@ public final class SimulatedCluster {
     private final SplittableRandom random;
 
     public SimulatedCluster(long seed) {
-        this(Scenario.ofSeed(seed), ShellBehavior.CORRECT, Set.of(), HashingStateMachine::new);
+        this(Scenario.ofSeed(seed), ModelBehavior.CORRECT, Set.of(), HashingStateMachine::new);
     }
 
     /**
@@ -54,7 +54,7 @@ public final class SimulatedCluster {
      */
     public SimulatedCluster(
             Scenario scenario,
-            ShellBehavior behavior,
+            ModelBehavior behavior,
             Set<Property> unchecked,
             Supplier<ObservableStateMachine> stateMachines) {
         this.scenario = scenario;
@@ -92,7 +92,7 @@ public final class SimulatedCluster {
             }
             world.trace.global("healed");
             repair(world.members.keySet());
-            world.shells().forEach(shell -> shell.deliver(new Input.TargetVoters(world.target())));
+            world.replicas().forEach(replica -> replica.tell(new RaftCommand.SetTarget(world.target())));
             long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
             long target = world.history.acknowledgedCount() + CLOSING_PROPOSALS;
             runUntil("acknowledgements", deadlineMillis, () -> {
@@ -102,11 +102,11 @@ public final class SimulatedCluster {
             runUntil(
                     "equal logs",
                     deadlineMillis,
-                    () -> world.shells().size() == world.members.size()
+                    () -> world.replicas().size() == world.members.size()
                             && isRecovered(world.group())
                             && world.checks.areEqual(world.group()));
             awaitTarget();
-            world.shells().forEach(shell -> shell.cleaner().ifPresent(SimulatedCleaner::checkNow));
+            world.replicas().forEach(replica -> replica.cleaner().ifPresent(SimulatedCleaner::checkNow));
             readAtEveryMember();
             loseLeaderWhileQuiesced();
         });
@@ -116,15 +116,14 @@ public final class SimulatedCluster {
         world.network.healBetween(nodes);
         for (NodeId node : nodes) {
             SimulatedMember member = member(node);
-            member.disk.storage().clearFaults();
+            member.machine.disk.clearFaults();
             member.clock.runAt(1_000);
             member.setStaysDown(false);
             member.start();
-            Shell shell = member.shell();
-            if (shell != null) {
-                shell.resume();
-                shell.arm();
-                shell.setDiskLatencyMicrosMax(4_000);
+            RunningReplica replica = member.replica();
+            if (replica != null) {
+                replica.resume();
+                replica.onClockChanged();
             }
         }
     }
@@ -148,23 +147,26 @@ public final class SimulatedCluster {
         world.environment.note("faults are frozen, except among " + majority);
         repair(majority);
         long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
-        long appendedIndex =
-                world.shells().stream().mapToLong(Shell::lastIndex).max().orElse(0);
+        long appendedIndex = world.replicas().stream()
+                .mapToLong(RunningReplica::lastIndex)
+                .max()
+                .orElse(0);
         runUntil("progress of " + majority, deadlineMillis, () -> {
             proposeIfIdle();
             // A membership change that was in progress can make the other members necessary.
             return !isHealthyMajority(majority)
-                    || world.shells().stream()
-                            .anyMatch(shell -> majority.contains(shell.id())
-                                    && shell.core().commitIndex() > appendedIndex + CLOSING_PROPOSALS);
+                    || world.replicas().stream()
+                            .anyMatch(replica -> majority.contains(replica.id())
+                                    && replica.core().commitIndex() > appendedIndex + CLOSING_PROPOSALS);
         });
     }
 
     private void freezeFaultsOf(NodeId node) {
         member(node).setStaysDown(true);
-        Shell shell = member(node).shell();
-        if (shell != null) {
-            shell.setDiskLatencyMicrosMax(4_000); // A leader with a slow disk makes progress, but misses the deadline.
+        RunningReplica replica = member(node).replica();
+        if (replica != null) {
+            replica.setDiskLatencyMicrosMax(
+                    4_000); // A leader with a slow disk makes progress, but misses the deadline.
         }
         for (NodeId other : world.members.keySet()) {
             if (random.nextBoolean()) {
@@ -198,27 +200,27 @@ public final class SimulatedCluster {
             runUntil(
                     "the target members",
                     world.timeline.nowMillis() + REASSIGNMENT_MILLIS,
-                    () -> world.shells().stream()
-                            .anyMatch(shell -> shell.considersItselfLeader()
-                                    && shell.core().isMembershipCommitted()
-                                    && shell.core().membership().voters().equals(world.target())
-                                    && shell.core().membership().learners().isEmpty()));
+                    () -> world.replicas().stream()
+                            .anyMatch(replica -> replica.considersItselfLeader()
+                                    && replica.core().isMembershipCommitted()
+                                    && replica.core().membership().voters().equals(world.target())
+                                    && replica.core().membership().learners().isEmpty()));
         }
     }
 
     private void readAtEveryMember() {
         long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
-        for (Shell first : world.group()) {
+        for (RunningReplica first : world.group()) {
             long before = first.partition().endReadsCompleted();
             runUntil("a read on " + first.id(), deadlineMillis, () -> {
-                Shell shell = first.member.shell();
-                if (shell == null) {
+                RunningReplica replica = first.member.replica();
+                if (replica == null) {
                     return false; // the member is being rebuilt; retry the read after its restart
                 }
-                if (!shell.partition().hasEndReads()) {
-                    shell.partition().readEnd();
+                if (!replica.partition().hasEndReads()) {
+                    replica.partition().readEnd();
                 }
-                return shell.partition().endReadsCompleted() > (shell == first ? before : 0);
+                return replica.partition().endReadsCompleted() > (replica == first ? before : 0);
             });
         }
     }
@@ -232,9 +234,10 @@ public final class SimulatedCluster {
                 "sleep",
                 world.timeline.nowMillis() + RECOVERY_MILLIS,
                 () -> !world.group().isEmpty()
-                        && world.group().stream().allMatch(shell -> shell.core().isQuiesced()));
-        Shell leader = world.group().stream()
-                .filter(Shell::considersItselfLeader)
+                        && world.group().stream()
+                                .allMatch(replica -> replica.core().isQuiesced()));
+        RunningReplica leader = world.group().stream()
+                .filter(RunningReplica::considersItselfLeader)
                 .findFirst()
                 .orElseThrow();
         boolean hasQuorumWithoutLeader = leader.core().membership().voters().size() >= 3
@@ -251,9 +254,9 @@ public final class SimulatedCluster {
     }
 
     private void proposeIfIdle() {
-        if (world.shells().stream()
-                .noneMatch(shell ->
-                        shell.considersItselfLeader() && shell.partition().hasPendingProposals())) {
+        if (world.replicas().stream()
+                .noneMatch(replica ->
+                        replica.considersItselfLeader() && replica.partition().hasPendingProposals())) {
             clients.produce();
         }
     }
@@ -280,19 +283,20 @@ public final class SimulatedCluster {
         });
     }
 
-    private Optional<Shell> serving() {
-        return world.shells().stream()
-                .filter(shell -> shell.partition().isServing())
+    private Optional<RunningReplica> serving() {
+        return world.replicas().stream()
+                .filter(replica -> replica.partition().isServing())
                 .findFirst();
     }
 
-    Shell shell(NodeId member) {
-        return Objects.requireNonNull(member(member).shell());
+    RunningReplica replica(NodeId member) {
+        return Objects.requireNonNull(member(member).replica());
     }
 
     /** Returns whether no member is still recovering. */
-    private static boolean isRecovered(List<Shell> group) {
-        return !group.isEmpty() && group.stream().allMatch(shell -> shell.core().isRecovered());
+    private static boolean isRecovered(List<RunningReplica> group) {
+        return !group.isEmpty()
+                && group.stream().allMatch(replica -> replica.core().isRecovered());
     }
 
     private void withFailureReport(Runnable action) {

@@ -2,9 +2,9 @@ package io.millrace.raft.sim;
 
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.raft.membership.Membership;
-import io.millrace.raft.message.Input;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.model.Batches;
 import io.millrace.raft.sim.model.ObservableStateMachine;
@@ -53,8 +53,7 @@ public final class SimulatedGroup {
     void heal() {
         clients.stop();
         world.faults = FaultProfile.NONE;
-        world.members.values().forEach(member -> member.disk.storage().clearFaults());
-        world.shells().forEach(shell -> shell.setDiskLatencyMicrosMax(4_000));
+        world.members.values().forEach(member -> member.machine.disk.clearFaults());
     }
 
     // Operations on a broker's local member
@@ -67,8 +66,8 @@ public final class SimulatedGroup {
         return Objects.requireNonNull(brokers.get(new NodeId(id)));
     }
 
-    private @Nullable Shell shell(int broker) {
-        return member(broker).shell();
+    private @Nullable RunningReplica replica(int broker) {
+        return member(broker).replica();
     }
 
     /** Starts the broker's member. It restarts after a failure for as long as the broker is running. */
@@ -111,54 +110,59 @@ public final class SimulatedGroup {
 
     /** Sends the target voters to the broker's member. */
     public void setTarget(int broker, Collection<Integer> voters) {
-        deliver(broker, new Input.TargetVoters(SimulatedBrokers.nodes(voters)));
+        deliver(broker, new RaftCommand.SetTarget(SimulatedBrokers.nodes(voters)));
     }
 
     public void setMembers(int broker, Collection<Integer> voters, Collection<Integer> learners) {
-        deliver(broker, new Input.TargetMembers(SimulatedBrokers.nodes(voters), SimulatedBrokers.nodes(learners)));
+        deliver(broker, new RaftCommand.SetMembers(SimulatedBrokers.nodes(voters), SimulatedBrokers.nodes(learners)));
     }
 
     /** Asks the broker's member to transfer leadership, if it is the leader. */
     public void transferLeadership(int broker, int to) {
-        deliver(broker, new Input.TransferLeadership(new NodeId(to)));
+        Optional.ofNullable(replica(broker)).ifPresent(replica -> replica.transferLeadership(new NodeId(to)));
     }
 
-    private void deliver(int broker, Input input) {
-        Shell shell = shell(broker);
-        if (shell != null) {
-            shell.deliver(input);
+    private void deliver(int broker, RaftCommand command) {
+        RunningReplica replica = replica(broker);
+        if (replica != null) {
+            replica.tell(command);
         }
     }
 
     /** Returns whether the broker's member is the leader and knows all committed entries. */
     public boolean isServedBy(int broker) {
-        Shell shell = shell(broker);
-        return shell != null && shell.partition().isServing();
+        RunningReplica replica = replica(broker);
+        return replica != null && replica.partition().isServing();
     }
 
     /** Returns the term in which the broker's member is serving, or empty if it is not. */
     public OptionalLong termServedBy(int broker) {
-        Shell shell = shell(broker);
-        return shell != null && shell.partition().isServing()
-                ? OptionalLong.of(shell.partition().term())
+        RunningReplica replica = replica(broker);
+        return replica != null && replica.partition().isServing()
+                ? OptionalLong.of(replica.partition().term())
                 : OptionalLong.empty();
     }
 
     /** Returns the leader known to the broker's member. */
     public OptionalInt leaderKnownTo(int broker) {
-        Shell shell = shell(broker);
-        return shell == null
+        RunningReplica replica = replica(broker);
+        return replica == null
                 ? OptionalInt.empty()
-                : shell.leader().map(leader -> OptionalInt.of(leader.value())).orElse(OptionalInt.empty());
+                : replica.core()
+                        .leader()
+                        .map(leader -> OptionalInt.of(leader.value()))
+                        .orElse(OptionalInt.empty());
     }
 
     /** Returns the group's brokers if this broker is serving as the leader and no membership change is in progress. */
     public Optional<Set<Integer>> settledOn(int broker) {
-        Shell shell = shell(broker);
-        if (shell == null || !shell.partition().isServing() || !shell.core().isMembershipCommitted()) {
+        RunningReplica replica = replica(broker);
+        if (replica == null
+                || !replica.partition().isServing()
+                || !replica.core().isMembershipCommitted()) {
             return Optional.empty();
         }
-        Membership membership = shell.core().membership();
+        Membership membership = replica.core().membership();
         return membership.learners().isEmpty()
                 ? Optional.of(membership.voters().stream().map(NodeId::value).collect(Collectors.toUnmodifiableSet()))
                 : Optional.empty();
@@ -166,17 +170,18 @@ public final class SimulatedGroup {
 
     /** Returns the voters in the latest configuration of the broker's member, or an empty set if it is down. */
     public Set<Integer> votersOn(int broker) {
-        Shell shell = shell(broker);
-        return shell == null
+        RunningReplica replica = replica(broker);
+        return replica == null
                 ? Set.of()
-                : shell.core().membership().voters().stream()
+                : replica.core().membership().voters().stream()
                         .map(NodeId::value)
                         .collect(Collectors.toUnmodifiableSet());
     }
 
     /** Returns the state machine of the broker's member, or empty if it is down. */
     public Optional<ObservableStateMachine> stateOn(int broker) {
-        return Optional.ofNullable(shell(broker)).map(shell -> shell.partition().stateMachine());
+        return Optional.ofNullable(replica(broker))
+                .map(replica -> replica.partition().stateMachine());
     }
 
     /** Returns a new unique value to append. */
@@ -194,9 +199,9 @@ public final class SimulatedGroup {
      * overloaded.
      */
     public void append(int broker, long value) {
-        Shell shell = shell(broker);
-        if (shell != null) {
-            shell.partition().produce(new SimulatedPartition.Produce(value, 1, Batches.of(value, 1, 0)));
+        RunningReplica replica = replica(broker);
+        if (replica != null) {
+            replica.partition().produce(new SimulatedPartition.Produce(value, 1, Batches.of(value, 1, 0)));
         }
     }
 
@@ -204,11 +209,11 @@ public final class SimulatedGroup {
 
     /** Returns whether the group has a leader and all members have applied identical logs. */
     public boolean hasConverged() {
-        List<Shell> group = world.group();
+        List<RunningReplica> group = world.group();
         return !group.isEmpty()
                 && group.stream()
-                        .allMatch(shell -> shell.core().isRecovered()
-                                && shell.core().membership().members().size() == group.size())
+                        .allMatch(replica -> replica.core().isRecovered()
+                                && replica.core().membership().members().size() == group.size())
                 && world.checks.areEqual(group);
     }
 
@@ -223,8 +228,8 @@ public final class SimulatedGroup {
 
     /** Continues reading all records on the serving leader, and returns whether the end was reached. */
     public boolean scanAll() {
-        return world.shells().stream()
-                .filter(shell -> shell.partition().isServing())
-                .anyMatch(shell -> shell.partition().scanAll());
+        return world.replicas().stream()
+                .filter(replica -> replica.partition().isServing())
+                .anyMatch(replica -> replica.partition().scanAll());
     }
 }

@@ -1,12 +1,13 @@
 package io.millrace.raft.sim;
 
 import io.millrace.raft.log.LogCorruptedException;
-import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.message.HardState;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.NodeId;
+import io.millrace.raft.routing.MemberId;
+import io.millrace.raft.routing.TestMemberId;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.environment.NodeClock;
@@ -23,19 +24,20 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
-/** A member across restarts. Its machine, journal and disk survive crashes, but its {@link Shell} does not. */
+/** A member across restarts. Its machine, journal and disk survive crashes, but its {@link RunningReplica} does not. */
 final class SimulatedMember {
     /** The reboot time after a power failure. It is long enough for the other members to elect a leader. */
     private static final long BOOT_MICROS = 5_000_000;
 
     final NodeId id;
+    final MemberId memberId;
     final Machine machine;
     final NodeClock clock;
     final SimulatedJournal journal;
     final SimulatedDisk disk;
     private final World world;
     private final SplittableRandom random;
-    private @Nullable Shell shell;
+    private @Nullable RunningReplica replica;
     private int startCount;
     private boolean staysDown;
     /** Whether bits on its disk have been flipped. The member may not have noticed yet. */
@@ -54,54 +56,56 @@ final class SimulatedMember {
 
     SimulatedMember(NodeId id, World world, Machine machine, SplittableRandom random) {
         this.id = id;
+        this.memberId = new TestMemberId(world.number, id.value());
         this.machine = machine;
+        machine.hosted.add(this);
         this.clock = machine.clock;
         this.world = world;
         this.random = random;
         this.journal = new SimulatedJournal(
                 world.isBootstrapVoter(id) ? HardState.INITIAL : recoveringState(0, Optional.empty()));
-        this.disk = new SimulatedDisk(world.scenario.log(), random.split(), new SimulatedDisk.Observer() {
-            @Override
-            public void onTruncated(List<Entry> entries) {
-                world.checks.truncatedOnDisk(id, entries);
-            }
+        this.disk =
+                new SimulatedDisk(machine.disk, memberId.group(), world.scenario.log(), new SimulatedDisk.Observer() {
+                    @Override
+                    public void onTruncated(List<Entry> entries) {
+                        world.checks.truncatedOnDisk(id, entries);
+                    }
 
-            @Override
-            public List<Entry> committedUpTo(long index) {
-                return world.checks.committedUpTo(index);
-            }
+                    @Override
+                    public List<Entry> committedUpTo(long index) {
+                        return world.checks.committedUpTo(index);
+                    }
 
-            @Override
-            public void onViolation(String description) {
-                world.checks.check(false, Property.LOG_DURABILITY, "%s %s", id, description);
-            }
+                    @Override
+                    public void onSnapshotTaken(Snapshot snapshot) {
+                        world.checks.snapshotTaken(id, snapshot);
+                    }
 
-            @Override
-            public void onFlushedEntriesLost(int flushed, int found) {
-                world.checks.check(
-                        corrupted,
-                        Property.LOG_DURABILITY,
-                        "%s flushed %s entries but recovered %s",
-                        id,
-                        flushed,
-                        found);
-                world.counts.count(Fault.UNDETECTABLE_CORRUPTION);
-                // the member cannot detect this; continuing would only exercise that documented limitation
-                lostFlushedEntries = true;
-            }
+                    @Override
+                    public void onViolation(String description) {
+                        world.checks.check(false, Property.LOG_DURABILITY, "%s %s", id, description);
+                    }
 
-            @Override
-            public void onUnflushedEntriesLost(List<Entry> entries) {
-                world.counts.count(Fault.UNFLUSHED_LOST);
-                world.trace.fault(id, "lost " + entries.size() + " unflushed entries");
-                lost.addAll(entries);
-            }
-        });
+                    @Override
+                    public void onFlushedEntriesLost(String description) {
+                        world.checks.check(corrupted, Property.LOG_DURABILITY, "%s %s", id, description);
+                        world.counts.count(Fault.UNDETECTABLE_CORRUPTION);
+                        // the member cannot detect this; continuing would only exercise that documented limitation
+                        lostFlushedEntries = true;
+                    }
+
+                    @Override
+                    public void onUnflushedEntriesLost(List<Entry> entries) {
+                        world.counts.count(Fault.UNFLUSHED_LOST);
+                        world.trace.fault(id, "lost " + entries.size() + " unflushed entries");
+                        lost.addAll(entries);
+                    }
+                });
     }
 
-    /** Returns the running shell, or null while the member is down. */
-    @Nullable Shell shell() {
-        return shell;
+    /** Returns the running replica, or null while the member is down. */
+    @Nullable RunningReplica replica() {
+        return replica;
     }
 
     /** Returns how many times the member has been started. */
@@ -123,8 +127,7 @@ final class SimulatedMember {
     }
 
     private boolean hasRegainedLog() {
-        return world.behavior.flushDelayMicros() == 0
-                || (shell != null && endOfLog().isAtLeastAsUpToDateAs(endBeforeCrash));
+        return !world.acknowledgesUnflushed() || (replica != null && endOfLog().isAtLeastAsUpToDateAs(endBeforeCrash));
     }
 
     private LogPosition endOfLog() {
@@ -151,8 +154,7 @@ final class SimulatedMember {
 
     /** Loses the log, the journal or both, and restarts the member. */
     void loseDisk() {
-        end("loses its disk");
-        disk.kill();
+        machine.disk.crash(false, () -> end("loses its disk"));
         if (random.nextInt(3) == 0) {
             restartAsNewIncarnation(recoveringState(disk.lastTerm(), Optional.empty()));
         } else {
@@ -163,7 +165,6 @@ final class SimulatedMember {
     /** Loses both the log and the journal, because the broker's whole disk is gone. */
     void loseWholeDisk() {
         end("loses its disk");
-        disk.kill();
         loseLog();
         restartAsNewIncarnation(recoveringState(0, Optional.empty()));
     }
@@ -171,7 +172,6 @@ final class SimulatedMember {
     /** Deletes the log of a replica that is no longer needed. The journal keeps the term and the vote. */
     void delete() {
         end("is deleted");
-        disk.kill();
         rebuildFromJournal();
     }
 
@@ -195,19 +195,18 @@ final class SimulatedMember {
     private void loseLog() {
         lost.addAll(disk.synced());
         disk.wipe();
+        corrupted = false; // the flipped bits disappear with the log
     }
 
     /** Discards the corrupt log after the group has approved it. */
     void restartAsNewIncarnation() {
         world.counts.count(Fault.REPAIRED);
         end("discards its corrupt log");
-        disk.kill();
         rebuildFromJournal();
     }
 
     private void restartAsNewIncarnation(HardState state) {
         world.counts.count(Fault.REBUILT);
-        corrupted &= disk.lastTerm() > 0; // the flipped bits disappear with the log
         lostFlushedEntries = false;
         journal.replace(world.behavior.rebuilt(state));
         world.checks.diskLost(id);
@@ -215,45 +214,37 @@ final class SimulatedMember {
     }
 
     void start() {
-        if (shell != null || staysDown || !machine.mayStart(this) || world.timeline.nowMicros() < bootsUntilMicros) {
+        if (replica != null || staysDown || !machine.mayStart(this) || world.timeline.nowMicros() < bootsUntilMicros) {
             return;
         }
         startCount++;
-        SegmentedLog opened;
-        Optional<Snapshot> startSnapshot;
         try {
-            opened = disk.open();
-            startSnapshot = opened.startSnapshot();
+            disk.open();
         } catch (LogCorruptedException e) {
             onCorruptLog(e);
             return;
         } catch (IOException e) {
             world.trace.fault(id, "cannot open its log: " + e.getMessage());
             world.counts.count(Fault.RECOVERY_INTERRUPTED);
-            boolean halted = disk.storage().isHalted();
-            crashOrKillDisk();
-            restartLater();
-            if (halted) {
-                machine.powerLost();
-            }
+            restartAfterDiskFailure();
             return;
         }
         if (lostFlushedEntries) {
-            disk.kill();
+            disk.onStopped();
             rebuild();
             return;
         }
         world.checks.started(id, disk.synced());
-        Shell started = new Shell(this, startCount, world, opened, startSnapshot, random.split());
-        shell = started;
+        RunningReplica started = new RunningReplica(this, startCount, world, random.split());
+        replica = started;
         world.lane(id, Trace.Lane.UP);
         world.trace.at(id, Trace.START_MARK, "starts", started.state());
         started.startUp();
     }
 
     void receive(Message message) {
-        if (shell != null) {
-            shell.receive(message);
+        if (replica != null) {
+            replica.receive(message);
         }
     }
 
@@ -274,12 +265,13 @@ final class SimulatedMember {
      * @param powerLoss whether unflushed data may be lost
      */
     void crash(boolean powerLoss) {
-        boolean losesRecords = world.behavior.flushDelayMicros() > 0;
+        boolean losesRecords = world.acknowledgesUnflushed();
         if (losesRecords && !world.membershipChanges.mayLoseDataOf(this)) {
             return; // decision 013 gives no guarantee in this case
         }
         LogPosition end = endOfLog();
-        if (stop(powerLoss)) {
+        if (replica != null) {
+            machine.stopProcess(powerLoss);
             if (losesRecords) {
                 endBeforeCrash = end.isAtLeastAsUpToDateAs(endBeforeCrash) ? end : endBeforeCrash;
                 bootsUntilMicros = world.timeline.nowMicros() + BOOT_MICROS;
@@ -290,74 +282,64 @@ final class SimulatedMember {
         }
     }
 
-    /** Crashes the member without a restart, and returns whether it was running. */
-    boolean stop(boolean powerLoss) {
-        if (!end(powerLoss ? "loses power" : "is killed")) {
-            return false;
-        }
-        if (powerLoss) {
-            disk.crash(random);
-        } else {
-            disk.kill();
+    void onProcessEnded(boolean powerLoss) {
+        if (end(powerLoss ? "loses power" : "is killed") && !powerLoss) {
             world.onConnectionsChanged(this);
         }
-        return true;
     }
 
     private boolean end(String reason) {
-        Shell running = shell;
+        RunningReplica running = replica;
         if (running == null) {
             return false;
         }
         world.trace.at(id, Trace.STOP_MARK, reason, running.state());
         world.lane(id, Trace.Lane.DOWN);
         running.stop();
-        shell = null;
+        disk.onStopped();
+        replica = null;
         clock.setFrozen(false);
         journal.crash(random);
         return true;
     }
 
     /** Stops the replica after a disk operation has failed or was interrupted by a power failure. */
-    void diskFailed(Exception failure) {
-        boolean halted = disk.storage().isHalted();
+    void diskFailed(String problem) {
+        boolean halted = machine.disk.isHalted();
         if (!halted) {
             world.counts.count(Fault.DISK_ERROR_STOPPED_A_MEMBER);
         }
-        if (end(halted ? "loses power during a disk operation" : "stops: " + failure.getMessage())) {
-            crashOrKillDisk();
-            restartLater();
-        }
-        if (halted) {
-            machine.powerLost();
-        }
+        end(halted ? "loses power during a disk operation" : "stops: " + problem);
+        restartAfterDiskFailure();
     }
 
-    private void crashOrKillDisk() {
-        if (disk.storage().isHalted() || random.nextBoolean()) {
-            disk.crash(random);
+    /** Restarts the machine, the process or only this member. In the last case, the redo log keeps running. */
+    private void restartAfterDiskFailure() {
+        if (machine.disk.isHalted() || random.nextBoolean()) {
+            machine.crashProcess(true);
+        } else if (random.nextBoolean()) {
+            machine.crashProcess(false);
         } else {
-            disk.kill();
+            disk.storage().kill();
+            restartLater();
         }
     }
 
     /** Records that a read has detected corruption. */
-    void onCorruptionDetected(LogCorruptedException corruption) {
-        world.checks.check(
-                corrupted, Property.LOG_DURABILITY, "%s: %s, but no corruption was injected", id, corruption);
+    void onCorruptionDetected(String problem) {
+        world.checks.check(corrupted, Property.LOG_DURABILITY, "%s: %s, but no corruption was injected", id, problem);
         world.counts.count(Fault.CORRUPTION_DETECTED);
-        world.trace.fault(id, "cannot read its log: " + corruption.getMessage());
+        world.trace.fault(id, "cannot read its log: " + problem);
     }
 
     /** Rebuilds the member because its log is corrupt at startup, so it cannot know what it has acknowledged. */
     private void onCorruptLog(LogCorruptedException corruption) {
-        onCorruptionDetected(corruption);
+        onCorruptionDetected(String.valueOf(corruption.getMessage()));
         end("stops with a corrupt log");
-        disk.kill();
         rebuild();
     }
 
-    private void restartLater() {
+    void restartLater() {
         long[] downMicrosMax = {20_000, 800_000, 800_000, world.faults.equals(FaultProfile.NONE) ? 20_000 : 8_000_000};
         world.timeline.after(1_000 + random.nextLong(downMicrosMax[random.nextInt(4)]), this::start);
     }

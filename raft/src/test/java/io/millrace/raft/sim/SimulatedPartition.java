@@ -3,13 +3,14 @@ package io.millrace.raft.sim;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.raft.log.LogOffsets;
 import io.millrace.raft.log.LogSlice;
-import io.millrace.raft.log.cache.CachedLog;
+import io.millrace.raft.log.cache.ReplicaLog;
 import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.message.ReadOutcome;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.model.Role;
+import io.millrace.raft.runtime.RaftCommand;
 import io.millrace.raft.runtime.RaftEvent;
 import io.millrace.raft.sim.model.ObservableStateMachine;
 import io.millrace.raft.sim.model.Property;
@@ -21,15 +22,16 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The simulated partition for one run of a {@link Shell}. Like {@code PartitionActor}, it handles Raft events, produce
- * requests and fetches, using the real {@link LogOffsets} and log. Like the metadata replica, it also applies
- * committed entries from the log to a {@link ObservableStateMachine}. It has its own mailbox, so it can lag behind the Raft
- * member.
+ * The simulated partition for one run of a {@link RunningReplica}. Like {@code PartitionActor}, it handles Raft events,
+ * produce requests and fetches, using the real {@link LogOffsets} and log. Like the metadata replica, it also applies
+ * committed entries from the log to a {@link ObservableStateMachine}. It has its own mailbox, so it can lag behind the
+ * Raft member.
  */
 final class SimulatedPartition {
     /** A client's request to append values. */
@@ -64,10 +66,10 @@ final class SimulatedPartition {
     static final int WAITING_MAX = 20;
     private static final int READ_BYTES_MAX = 2_000;
 
-    private final Shell shell;
+    private final RunningReplica replica;
     private final World world;
     private final SplittableRandom random;
-    private final CachedLog log;
+    private final ReplicaLog log;
     private LogOffsets offsets;
     private final ObservableStateMachine stateMachine;
     private final OffsetReader offsetReader = OffsetReader.recordBatches();
@@ -105,15 +107,15 @@ final class SimulatedPartition {
     private boolean applying;
 
     SimulatedPartition(
-            Shell shell,
+            RunningReplica replica,
             World world,
             SplittableRandom random,
-            CachedLog log,
+            ReplicaLog log,
             long lastIndex,
             long nextOffset,
             Optional<Snapshot> start,
             ObservableStateMachine stateMachine) {
-        this.shell = shell;
+        this.replica = replica;
         this.world = world;
         this.random = random;
         this.log = log;
@@ -125,7 +127,7 @@ final class SimulatedPartition {
 
     private void restore(Snapshot snapshot) {
         stateMachine.restore(snapshot.state());
-        world.checks.applied(shell.id(), stateMachine);
+        world.checks.applied(replica.id(), stateMachine);
     }
 
     // Mailbox
@@ -163,7 +165,7 @@ final class SimulatedPartition {
             return;
         }
         draining = true;
-        while (shell.isRunning() && !mailbox.isEmpty()) {
+        while (replica.isRunning() && !mailbox.isEmpty()) {
             mailbox.remove().run();
         }
         draining = false;
@@ -177,13 +179,20 @@ final class SimulatedPartition {
     private <T> void whenRead(
             CompletionStage<T> reading, BooleanSupplier isStillInLog, java.util.function.Consumer<T> result) {
         int replacementsAtStart = logsReplaced;
-        reading.whenComplete((value, failure) -> enqueue(() -> {
-            if (replacementsAtStart == logsReplaced && failure != null && isStillInLog.getAsBoolean()) {
-                shell.readFailed(failure);
-            } else if (replacementsAtStart == logsReplaced && failure == null) {
-                result.accept(value);
-            }
-        }));
+        CompletableFuture<Runnable> outcome = reading.<Runnable>handle((value, failure) -> () -> {
+                    if (replacementsAtStart == logsReplaced && failure != null && isStillInLog.getAsBoolean()) {
+                        replica.readFailed(failure);
+                    } else if (replacementsAtStart == logsReplaced && failure == null) {
+                        result.accept(value);
+                    }
+                })
+                .toCompletableFuture();
+        // The checks must not run in a callback of the future, which would swallow a violation.
+        if (outcome.isDone()) {
+            enqueue(outcome.join());
+        } else {
+            var unused = outcome.thenAccept(task -> world.timeline.after(0, () -> enqueue(task)));
+        }
     }
 
     // Raft events
@@ -223,7 +232,7 @@ final class SimulatedPartition {
         long index = snapshot.position().index();
         offsets = new LogOffsets(index, snapshot.nextOffset(), snapshot.nextOffset());
         offsets.onCommitted(index);
-        world.checks.highWatermark(shell.id(), index, offsets.highWatermark());
+        world.checks.highWatermark(replica.id(), index, offsets.highWatermark());
         applyUpTo = index;
         restore(snapshot);
         completeEndReads();
@@ -258,13 +267,13 @@ final class SimulatedPartition {
             readBaseOffset(committed.index());
             return;
         }
-        world.checks.highWatermark(shell.id(), offsets.commitIndex(), highWatermark.getAsLong());
+        world.checks.highWatermark(replica.id(), offsets.commitIndex(), highWatermark.getAsLong());
         while (!inflight.isEmpty()
                 && inflight.peekFirst().index > 0
                 && inflight.peekFirst().index <= committed.index()) {
             acknowledge(inflight.removeFirst());
         }
-        applyUpTo = world.behavior.applyUpTo(committed.index(), shell.lastIndex());
+        applyUpTo = world.behavior.applyUpTo(committed.index(), replica.lastIndex());
         apply();
         completeEndReads();
         if (role == Role.LEADER && committed.index() >= ownFirstIndex) {
@@ -277,7 +286,7 @@ final class SimulatedPartition {
         if (!serving) {
             serving = true;
             nextOffset = world.behavior.firstOffset(offsets.logEndOffset(), offsets.highWatermark());
-            world.checks.serves(shell.id(), term, offsets.highWatermark());
+            world.checks.serves(replica.id(), term, offsets.highWatermark());
         }
     }
 
@@ -335,7 +344,7 @@ final class SimulatedPartition {
                     nextOffset,
                     (int) term);
             inflight.add(proposal);
-            shell.propose(term, proposal.id, batches);
+            replica.tell(new RaftCommand.Propose(term, proposal.id, batches));
         }
     }
 
@@ -384,7 +393,7 @@ final class SimulatedPartition {
     void truncatePrefix() {
         enqueue(() -> {
             if (!awaitsBaseOffset && stateMachine.appliedIndex() > 0) {
-                shell.truncatePrefix(1 + random.nextLong(stateMachine.appliedIndex()));
+                replica.truncatePrefix(1 + random.nextLong(stateMachine.appliedIndex()));
             }
         });
     }
@@ -395,7 +404,7 @@ final class SimulatedPartition {
         enqueue(() -> {
             if (endReads.size() < WAITING_MAX) {
                 endReads.put(++endReadsStarted, read);
-                shell.readIndex(endReadsStarted);
+                replica.tell(new RaftCommand.ReadIndex(endReadsStarted));
             }
         });
     }
@@ -422,14 +431,14 @@ final class SimulatedPartition {
     }
 
     private void completeFetch(long offset, List<Entry> entries) {
-        entries.forEach(entry -> world.checks.read(shell.id(), entry));
+        entries.forEach(entry -> world.checks.read(replica.id(), entry));
         LogSlice slice = LogSlice.from(entries, offset, READ_BYTES_MAX);
         if (serving) {
             world.checks.check(
                     !slice.isEmpty(),
                     Property.READ_INTEGRITY,
                     "%s read nothing at existing offset %s",
-                    shell.id(),
+                    replica.id(),
                     offset);
             slice.chunks().forEach(world.history::read);
         }
@@ -443,11 +452,11 @@ final class SimulatedPartition {
             whenRead(log.read(stateMachine.appliedIndex() + 1, applyUpTo, READ_BYTES_MAX), entries -> {
                 applying = false;
                 world.checks.check(
-                        !entries.isEmpty(), Property.READ_INTEGRITY, "%s cannot read committed entries", shell.id());
-                entries.forEach(entry -> world.checks.read(shell.id(), entry));
+                        !entries.isEmpty(), Property.READ_INTEGRITY, "%s cannot read committed entries", replica.id());
+                entries.forEach(entry -> world.checks.read(replica.id(), entry));
                 for (Entry entry : world.behavior.applied(entries)) {
                     stateMachine.apply(entry);
-                    world.checks.applied(shell.id(), stateMachine);
+                    world.checks.applied(replica.id(), stateMachine);
                 }
                 apply();
             });

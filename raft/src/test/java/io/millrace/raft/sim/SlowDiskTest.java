@@ -30,14 +30,13 @@ class SlowDiskTest {
                     RaftSettings.DEFAULT.withQuiesceAfterMillis(RaftSettings.NEVER),
                     LogSettings.DEFAULT,
                     1 << 20,
-                    1 << 20,
                     NEVER_MICROS),
-            ShellBehavior.CORRECT,
+            ModelBehavior.CORRECT,
             Set.of(),
             HashingStateMachine::new);
 
     private void slowDown(NodeId member) {
-        cluster.shell(member).setDiskLatencyMicrosMax(SLOW_MICROS);
+        cluster.replica(member).setDiskLatencyMicrosMax(SLOW_MICROS);
     }
 
     /** Returns the maximum latency of the given number of sequential requests. */
@@ -70,16 +69,16 @@ class SlowDiskTest {
     @Test
     void leaderWithSlowDiskTransfersLeadershipAndLatencyRecovers() {
         NodeId leader = cluster.runUntilServed();
-        long term = cluster.shell(leader).core().term();
+        long term = cluster.replica(leader).core().term();
         slowDown(leader);
         long until = cluster.virtualMicros() + 15 * SECOND_MICROS;
-        while (cluster.virtualMicros() < until && cluster.shell(leader).considersItselfLeader()) {
+        while (cluster.virtualMicros() < until && cluster.replica(leader).considersItselfLeader()) {
             cluster.runUntilAcknowledged();
         }
         NodeId next = cluster.runUntilServed();
         assertThat(next).isNotEqualTo(leader);
         assertThat(cluster.virtualMicros()).isLessThan(until);
-        assertThat(cluster.shell(next).core().term())
+        assertThat(cluster.replica(next).core().term())
                 .as("only one election, caused by the transfer")
                 .isEqualTo(term + 1);
         assertThat(maxLatencyMicros(500)).isLessThan(30_000);

@@ -2,6 +2,7 @@ package io.millrace.raft.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.protocol.FlushPolicy;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.environment.FaultProfile;
 import io.millrace.raft.sim.model.HashingStateMachine;
@@ -25,7 +26,6 @@ class UnflushedRecordsTest {
     private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
     private static final long EVENTS = 10_000;
     private static final int THREADS = 2;
-    private static final long NEVER_MICROS = 1L << 50;
 
     /** Excludes slow disks, with which an election can take longer than a reboot. */
     private static final FaultProfile POWER = new FaultProfile(
@@ -48,15 +48,10 @@ class UnflushedRecordsTest {
 
     private static SimulatedCluster cluster(long seed) {
         Scenario scenario = Scenario.ofSeed(seed, seed % 7 < 2 ? 5 : 3);
-        ShellBehavior unflushed = new ShellBehavior() {
-            @Override
-            long flushDelayMicros() {
-                return seed % 2 == 0 ? 1_000_000 : NEVER_MICROS;
-            }
-        };
+        FlushPolicy policy = seed % 2 == 0 ? FlushPolicy.every(1_000) : FlushPolicy.OS;
         return new SimulatedCluster(
-                scenario.onBrokers(POWER, scenario.proposeEveryMicros()),
-                unflushed,
+                scenario.onBrokers(POWER, scenario.proposeEveryMicros()).withFlush(policy),
+                ModelBehavior.CORRECT,
                 Set.of(),
                 HashingStateMachine::new);
     }

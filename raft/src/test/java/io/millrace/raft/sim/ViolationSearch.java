@@ -4,12 +4,27 @@ import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.Property;
 import io.millrace.raft.sim.model.Scenario;
 import io.millrace.raft.sim.model.SimulationFailure;
+import java.util.EnumSet;
 import java.util.Set;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /** Searches for a seed that exposes a bug. */
 public final class ViolationSearch {
+    /** The properties whose violation a user would not notice. */
+    static final Set<Property> INTERNAL_PROPERTIES = EnumSet.of(
+            Property.MONOTONIC_TERM,
+            Property.ONE_VOTE_PER_TERM,
+            Property.MAJORITY_DURABLE,
+            Property.COMMITTED_IS_NOT_TRUNCATED,
+            Property.ONE_CHANGE_AT_A_TIME,
+            Property.CONFIGURATION_MATCHES_LOG,
+            Property.MESSAGES_MATCH_DISK,
+            Property.ELECTED_BY_MAJORITY,
+            Property.COMMITS_BY_OWN_TERM,
+            Property.CHECK_QUORUM,
+            Property.LOG_DURABILITY);
+
     private ViolationSearch() {}
 
     /**
@@ -19,8 +34,17 @@ public final class ViolationSearch {
      * @param likelySeed see {@link #seeds}
      */
     public static @Nullable String findViolation(long likelySeed, long seeds, long steps) {
+        return find(Set.of(), likelySeed, seeds, steps);
+    }
+
+    /** Like {@link #findViolation}, but ignores the {@link #INTERNAL_PROPERTIES}. */
+    public static @Nullable String findUserVisibleViolation(long likelySeed, long seeds, long steps) {
+        return find(INTERNAL_PROPERTIES, likelySeed, seeds, steps);
+    }
+
+    private static @Nullable String find(Set<Property> unchecked, long likelySeed, long seeds, long steps) {
         for (long seed : seeds(likelySeed, seeds)) {
-            Property found = violatedProperty(ShellBehavior.CORRECT, Set.of(), seed, steps);
+            Property found = violatedProperty(ModelBehavior.CORRECT, unchecked, seed, steps);
             if (found != null) {
                 return found + " in seed " + seed;
             }
@@ -39,7 +63,7 @@ public final class ViolationSearch {
                 .toArray();
     }
 
-    static @Nullable Property violatedProperty(ShellBehavior behavior, Set<Property> unchecked, long seed, long steps) {
+    static @Nullable Property violatedProperty(ModelBehavior behavior, Set<Property> unchecked, long seed, long steps) {
         try {
             SimulatedCluster cluster =
                     new SimulatedCluster(Scenario.ofSeed(seed), behavior, unchecked, HashingStateMachine::new);

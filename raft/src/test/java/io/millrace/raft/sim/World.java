@@ -1,5 +1,6 @@
 package io.millrace.raft.sim;
 
+import io.millrace.protocol.FlushPolicy;
 import io.millrace.raft.membership.Membership;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.NodeId;
@@ -12,6 +13,7 @@ import io.millrace.raft.sim.environment.Trace;
 import io.millrace.raft.sim.model.ObservableStateMachine;
 import io.millrace.raft.sim.model.Property;
 import io.millrace.raft.sim.model.Scenario;
+import io.millrace.raft.transport.PeerRejections;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -28,8 +30,11 @@ final class World {
     /** The name of the group, or empty if the simulation has only one. */
     final String name;
 
+    /** The position of the group in its simulation, from 1. */
+    final int number;
+
     final Scenario scenario;
-    final ShellBehavior behavior;
+    final ModelBehavior behavior;
     final Environment environment;
     final Timeline timeline;
     final Trace trace;
@@ -41,6 +46,7 @@ final class World {
     final CompactionChecks compaction = new CompactionChecks(this);
     final Supplier<ObservableStateMachine> stateMachines;
     final TreeMap<NodeId, SimulatedMember> members = new TreeMap<>();
+    final PeerRejections rejections = new PeerRejections();
     FaultProfile faults;
     long quiesceCount;
     final MembershipChanges membershipChanges;
@@ -50,7 +56,7 @@ final class World {
     /** Creates the only group of a simulation, with each member on its own machine. */
     static World singleGroup(
             Scenario scenario,
-            ShellBehavior behavior,
+            ModelBehavior behavior,
             Set<Property> unchecked,
             Supplier<ObservableStateMachine> stateMachines,
             SplittableRandom random) {
@@ -58,7 +64,7 @@ final class World {
                 new Environment(random.split(), scenario.faults().network());
         NavigableMap<NodeId, Machine> machines = new TreeMap<>();
         for (int i = 1; i <= scenario.size() + scenario.learners(); i++) {
-            machines.put(new NodeId(i), new Machine(environment.timeline));
+            machines.put(new NodeId(i), new Machine(environment, random.split()));
         }
         NavigableSet<NodeId> bootstrapVoters = new TreeSet<>(
                 machines.headMap(new NodeId(scenario.size()), true).keySet());
@@ -78,11 +84,12 @@ final class World {
             NavigableMap<NodeId, ? extends Machine> machines,
             NavigableSet<NodeId> bootstrapVoters,
             Scenario scenario,
-            ShellBehavior behavior,
+            ModelBehavior behavior,
             Set<Property> unchecked,
             Supplier<ObservableStateMachine> stateMachines,
             SplittableRandom random) {
         this.name = name;
+        this.number = environment.groups.size() + 1;
         this.environment = environment;
         this.timeline = environment.timeline;
         this.trace = environment.trace;
@@ -103,7 +110,7 @@ final class World {
 
     /** Notifies the failure detectors that a member's process has started or was killed. */
     void onConnectionsChanged(SimulatedMember member) {
-        shells().forEach(shell -> shell.failureDetector.onConnectionsChanged(member));
+        replicas().forEach(replica -> replica.failureDetector.onConnectionsChanged(member));
     }
 
     void send(Message message) {
@@ -132,6 +139,11 @@ final class World {
         }
     }
 
+    /** Returns whether records are acknowledged before their fsync (decision 013). */
+    boolean acknowledgesUnflushed() {
+        return !scenario.log().flush().equals(FlushPolicy.COMMIT);
+    }
+
     boolean stalls(SplittableRandom random) {
         return random.nextDouble() < faults.stalls();
     }
@@ -140,27 +152,27 @@ final class World {
         return faults.faultWeights().containsKey(Fault.POWER_FAILURE) && random.nextInt(5) == 0;
     }
 
-    /** Returns the shells of all running members. */
-    List<Shell> shells() {
-        List<Shell> shells = new ArrayList<>();
+    /** Returns the replicas of all running members. */
+    List<RunningReplica> replicas() {
+        List<RunningReplica> replicas = new ArrayList<>();
         for (SimulatedMember member : members.values()) {
-            Shell shell = member.shell();
-            if (shell != null) {
-                shells.add(shell);
+            RunningReplica replica = member.replica();
+            if (replica != null) {
+                replicas.add(replica);
             }
         }
-        return shells;
+        return replicas;
     }
 
     /**
      * Returns the running members in the latest leader's configuration. Removed members do not need to have the log.
      */
-    List<Shell> group() {
-        return shells().stream()
-                .filter(Shell::considersItselfLeader)
-                .max(Comparator.comparingLong(shell -> shell.core().term()))
-                .map(leader -> shells().stream()
-                        .filter(shell -> leader.core().membership().contains(shell.id()))
+    List<RunningReplica> group() {
+        return replicas().stream()
+                .filter(RunningReplica::considersItselfLeader)
+                .max(Comparator.comparingLong(replica -> replica.core().term()))
+                .map(leader -> replicas().stream()
+                        .filter(replica -> leader.core().membership().contains(replica.id()))
                         .toList())
                 .orElse(List.of());
     }

@@ -9,9 +9,10 @@
  *     ├─ Timeline               the event queue and only source of time; NodeClock is one machine's view of it
  *     ├─ Chaos, Clients         inject the faults of a FaultProfile; append and read values
  *     ├─ SimulatedNetwork       loses, delays, duplicates and reorders messages
- *     ├─ SimulatedMember        the state that survives a crash: clock, journal and SimulatedDisk
- *     │  ├─ Shell               one run of a member; does what RaftActor does, around the real RaftCore
- *     │  ├─ SimulatedLogWriter  its disk thread, around the real SegmentedLog; reads use the real CachedLog
+ *     ├─ Machine                a clock and a MachineDisk, which runs the real RedoLog and ReplicaTable
+ *     ├─ SimulatedMember        the state that survives a crash: the journal, and the log's model in SimulatedDisk
+ *     │  ├─ RunningReplica      one run of a member: supplies its network, journal and threads, and feeds the checks
+ *     │  ├─ MemberHarness       the real RaftMember and LogWriter, each in a SimulatedActor (a mailbox and timers)
  *     │  └─ SimulatedPartition  does what PartitionActor does, around the real LogOffsets
  *     ├─ SafetyChecks           checks every Property after every event, over the whole history
  *     ├─ History                checks that the clients' observations are linearizable
@@ -20,6 +21,8 @@
  *
  * <p>The subpackages hold time, network and disks ({@code environment}), scenarios and properties ({@code model}), the
  * command and the tests over many seeds ({@code run}), and bugs planted in production code ({@code mutation}).
+ * {@code MemberHarness} and {@code MachineDisk} are in the packages {@code runtime} and {@code log.redo}, because the
+ * classes that they run are not public.
  *
  * <p>Several groups can share machines. A {@code Broker} then hosts members of all groups, which crash and lose their
  * disks together, and {@code BrokerChaos} injects faults into whole brokers. Each group has its own {@code World}, and
@@ -36,9 +39,10 @@
  * </ul>
  *
  * <p>To add a fault, add a {@code Fault}, a weight in {@code FaultProfile} and a case in {@code Chaos}. To add a
- * guarantee, add a {@code Property} and its check. {@code ShellBehavior} has a method for each point at which the code
- * around the core could go wrong. All randomness is split from the seed's {@link java.util.SplittableRandom}. Nothing
- * may depend on identity hash codes or the iteration order of a hash set.
+ * guarantee, add a {@code Property} and its check. Plant a bug in production code with a {@code Mutant}, and in a
+ * model with {@code ModelBehavior}. All randomness is split from the seed's {@link java.util.SplittableRandom}. Nothing
+ * may depend on identity hash codes or the iteration order of a hash set. A check must not run in the callback of a
+ * future, which would swallow its failure.
  */
 @org.jspecify.annotations.NullMarked
 package io.millrace.raft.sim;

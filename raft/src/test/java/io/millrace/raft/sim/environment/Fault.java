@@ -55,6 +55,8 @@ public enum Fault {
     FAILED_READ,
     DISK_ERROR_STOPPED_A_MEMBER,
     RECOVERY_INTERRUPTED,
+    REDO_GROUP_COMMITTED,
+    REDO_LOG_REPLAYED,
     /** Acknowledged but unflushed records were lost in a power failure. */
     UNFLUSHED_LOST,
     CORRUPTION_DETECTED,

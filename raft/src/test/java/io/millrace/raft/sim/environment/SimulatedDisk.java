@@ -1,50 +1,51 @@
 package io.millrace.raft.sim.environment;
 
+import io.millrace.protocol.FlushPolicy;
 import io.millrace.raft.log.SegmentedLog;
 import io.millrace.raft.log.SimulatedStorage;
+import io.millrace.raft.log.redo.MachineDisk;
 import io.millrace.raft.log.segment.LogSettings;
-import io.millrace.raft.log.segment.OffsetReader;
+import io.millrace.raft.log.segment.SegmentHeader;
 import io.millrace.raft.log.segment.SegmentSummary;
+import io.millrace.raft.log.table.LossMark;
 import io.millrace.raft.model.Entry;
-import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.snapshot.Snapshot;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.Random;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member's disk across restarts. It runs the real log on faulty simulated storage, and keeps a model of what was
- * written and flushed. After each crash, it checks the recovered log against that model.
+ * A member's part of a {@link MachineDisk}, across restarts. It keeps a model of what the production log was given and
+ * what that log considers durable. After each crash, it checks the recovered log against that model.
  */
 public final class SimulatedDisk {
     /** A listener for entries that are removed from the disk or recovered incorrectly. */
     public interface Observer {
         void onTruncated(List<Entry> entries);
 
+        /** Called before a snapshot replaces a prefix of the log. */
+        void onSnapshotTaken(Snapshot snapshot);
+
         void onViolation(String description);
 
         /** Returns all entries up to the given committed index. */
         List<Entry> committedUpTo(long index);
 
-        /** Called when recovery finds fewer entries than were flushed. */
-        void onFlushedEntriesLost(int flushed, int found);
+        /** Called when recovery finds fewer entries than were flushed, or suspects that it has. */
+        void onFlushedEntriesLost(String description);
 
         /** Called with entries that were acknowledged before the fsync and then lost in a power failure. */
         void onUnflushedEntriesLost(List<Entry> entries);
     }
 
-    /** The active segment and its size. */
-    private record End(long firstIndex, long sizeBytes) {}
-
     private final LogSettings settings;
-    private final Random salts;
+    private final MachineDisk machine;
+    private final String name;
     private final Observer observer;
-    private final SimulatedStorage storage = new SimulatedStorage();
+    private final SimulatedStorage storage;
 
     /** All entries passed to the log, from index 1. Includes writes in progress and entries replaced by a snapshot. */
     private final ArrayList<Entry> written = new ArrayList<>();
@@ -58,18 +59,18 @@ public final class SimulatedDisk {
     /** The highest index after which the log may start. */
     private long prefixTruncatedTo;
 
+    /** The number of entries that the truncation in progress keeps, or -1 if there is none. */
+    private int truncatingTo = -1;
+
     private @Nullable SegmentedLog log;
-    /**
-     * The end of the log at the latest fsync. The next field holds the end at the fsync before, which the latest one
-     * proves durable.
-     */
-    private @Nullable End lastFlushed;
+    private Optional<Snapshot> startSnapshot = Optional.empty();
 
-    private @Nullable End provenDurable;
-
-    public SimulatedDisk(LogSettings settings, SplittableRandom random, Observer observer) {
+    /** @param name the name of the log's directory */
+    public SimulatedDisk(MachineDisk machine, String name, LogSettings settings, Observer observer) {
+        this.machine = machine;
+        this.name = name;
+        this.storage = machine.directoryOf(name);
         this.settings = settings;
-        this.salts = new Random(random.nextLong());
         this.observer = observer;
     }
 
@@ -96,8 +97,10 @@ public final class SimulatedDisk {
     }
 
     /** Opens the log and checks its contents. If opening fails, the model is unchanged. */
-    public SegmentedLog open() throws IOException {
-        SegmentedLog opened = storage.openLog(settings, OffsetReader.recordBatches(), salts::nextLong);
+    public void open() throws IOException {
+        SegmentedLog opened = machine.openLog(name, settings);
+        startSnapshot = opened.startSnapshot();
+        truncatingTo = -1;
         List<Entry> replacing = replacement;
         replacement = null;
         int start = (int) opened.start().index();
@@ -110,7 +113,9 @@ public final class SimulatedDisk {
             observer.onViolation("starts after index " + start + ", but was truncated only up to " + prefixTruncatedTo);
         }
         if (found.size() < flushed) {
-            observer.onFlushedEntriesLost(flushed, found.size());
+            observer.onFlushedEntriesLost("flushed " + flushed + " entries but recovered " + found.size());
+        } else if (LossMark.read(storage) != LossMark.NONE) {
+            observer.onFlushedEntriesLost("suspects a loss, but has all flushed entries");
         }
         if (found.size() > written.size() || !found.equals(written.subList(0, found.size()))) {
             observer.onViolation("recovered entries that were never written");
@@ -123,9 +128,6 @@ public final class SimulatedDisk {
         flushed = written.size();
         acknowledged = 0;
         log = opened;
-        provenDurable = null;
-        lastFlushed = endOf(opened);
-        return opened;
     }
 
     private void replaceBy(List<Entry> entries) {
@@ -144,34 +146,32 @@ public final class SimulatedDisk {
         return open;
     }
 
-    public void truncateFrom(long index) throws IOException {
+    /** Returns the snapshot at which the log started when it was opened. */
+    public Optional<Snapshot> startSnapshot() {
+        return startSnapshot;
+    }
+
+    public long fsyncMicros() {
+        return machine.fsyncMicros();
+    }
+
+    public void beforeTruncation(long index) {
         int kept = (int) index - 1;
         if (kept < syncedCount()) {
             observer.onTruncated(List.copyOf(written.subList(kept, syncedCount())));
         }
         acknowledged = Math.min(acknowledged, kept);
         flushed = Math.min(flushed, kept); // until the truncation completes, a crash may or may not remove the rest
-        log().truncateFrom(index);
-        written.subList(Math.min(kept, written.size()), written.size()).clear();
-        flushed = written.size();
-        provenDurable = null;
-        lastFlushed = endOf(log());
+        truncatingTo = kept;
     }
 
-    public void truncatePrefix(Snapshot snapshot) throws IOException {
+    public void beforePrefixTruncation(Snapshot snapshot) {
+        observer.onSnapshotTaken(snapshot);
         prefixTruncatedTo = Math.max(prefixTruncatedTo, snapshot.position().index());
-        log().truncatePrefix(snapshot);
     }
 
-    public LogPosition start() {
-        return log().start();
-    }
-
-    /**
-     * Replaces the log with a snapshot. Flushed entries that differ from those covered by the snapshot are reported as
-     * truncated.
-     */
-    public void reset(Snapshot snapshot) throws IOException {
+    /** Reports the flushed entries that differ from those that the snapshot covers as truncated. */
+    public void beforeReset(Snapshot snapshot) {
         List<Entry> replacing = observer.committedUpTo(snapshot.position().index());
         int same = 0;
         while (same < Math.min(syncedCount(), replacing.size())
@@ -182,79 +182,74 @@ public final class SimulatedDisk {
         acknowledged = 0;
         flushed = Math.min(flushed, same); // until the reset completes, a crash may or may not remove the rest
         replacement = replacing;
-        log().reset(snapshot);
-        replacement = null;
-        replaceBy(replacing);
-        provenDurable = null;
-        lastFlushed = endOf(log());
     }
 
-    public void append(List<Entry> entries) throws IOException {
-        written.addAll(entries);
-        log().append(entries);
-    }
-
-    /** Reports all written entries as durable without an fsync. A power failure may lose them. */
-    public void acknowledgeUnflushed() {
-        acknowledged = written.size();
-    }
-
-    public void sync() throws IOException {
-        log().sync();
-        if (flushed < written.size()) {
-            provenDurable = lastFlushed;
-            lastFlushed = endOf(log());
+    /** Records that the writer has completed a command, including any truncation or reset, and taken these entries. */
+    public void afterWrite(List<Entry> entries) {
+        if (replacement != null) {
+            replaceBy(replacement);
+        } else if (truncatingTo >= 0) {
+            written.subList(Math.min(truncatingTo, written.size()), written.size())
+                    .clear();
         }
-        flushed = written.size();
-    }
-
-    private static End endOf(SegmentedLog log) {
-        List<SegmentSummary> segments = log.segments();
-        SegmentSummary active = segments.get(segments.size() - 1);
-        return new End(active.firstIndex(), active.sizeBytes());
+        replacement = null;
+        truncatingTo = -1;
+        noteDurableIndex();
+        written.addAll(entries);
+        machine.onLogWritten();
     }
 
     /**
-     * Flips a bit in data that is flushed and proven durable by a later flushed frame. Corruption of only the last
-     * fsync looks like a torn write.
+     * Records the entries that have bypassed the writer, through the redo log.
      *
-     * @return whether such a bit exists
+     * @param entries the log as the member sees it, from index 1
      */
+    public void noteSharedAppends(List<Entry> entries) {
+        int lastIndex = (int) log().lastPosition().index();
+        if (lastIndex > written.size()) {
+            written.addAll(entries.subList(written.size(), lastIndex));
+        }
+    }
+
+    /** Records that the entries that the log now considers durable must survive any crash. */
+    public void noteDurableIndex() {
+        flushed = (int) Math.min(log().durableIndex(), written.size());
+    }
+
+    /** Records a report of the writer. With a relaxed flush policy, a power failure may still lose the entries. */
+    public void onReported(long index) {
+        if (!settings.flush().equals(FlushPolicy.COMMIT)) {
+            acknowledged = (int) index;
+        }
+    }
+
+    /** Flips a bit in one of the log's files, but not in preallocated space. Returns whether there was such a bit. */
     public boolean flipBit(SplittableRandom random) {
         List<String> names = storage.list().stream()
-                .filter(name -> !name.endsWith(".intent"))
+                .filter(file -> !file.endsWith(".intent"))
                 .sorted()
                 .toList();
         SegmentedLog open = log;
         if (names.isEmpty() || open == null) {
             return false;
         }
-        String name = names.get(random.nextInt(names.size()));
-        End end = provenDurable;
-        long active = endOf(open).firstIndex();
-        int limit = storage.contentOf(name).length;
-        if (name.startsWith(String.format(Locale.ROOT, "%020d", active)) && name.endsWith(".log")) {
-            limit = end != null && end.firstIndex() == active ? (int) end.sizeBytes() : 0;
+        String file = names.get(random.nextInt(names.size()));
+        List<SegmentSummary> segments = open.segments();
+        SegmentSummary active = segments.get(segments.size() - 1);
+        int limit = storage.contentOf(file).length;
+        if (file.equals(SegmentHeader.fileName(active.firstIndex()))) {
+            limit = (int) Math.min(limit, active.sizeBytes());
         }
         if (limit == 0) {
             return false;
         }
-        storage.flipBit(name, random.nextInt(limit), random.nextInt(8));
+        storage.flipBit(file, random.nextInt(limit), random.nextInt(8));
         return true;
     }
 
     /** Deletes everything. The log must not be open. */
     public void wipe() {
-        storage.clearFaults();
-        storage.limitTo(Long.MAX_VALUE);
-        try {
-            for (String name : storage.list()) {
-                storage.delete(name);
-            }
-            storage.syncDirectory();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        storage.wipe();
         written.clear();
         flushed = 0;
         acknowledged = 0;
@@ -262,15 +257,8 @@ public final class SimulatedDisk {
         replacement = null;
     }
 
-    /** Simulates a power failure. */
-    public void crash(SplittableRandom random) {
-        storage.crash(new Random(random.nextLong()));
-        log = null;
-    }
-
-    /** Simulates a process crash that the operating system survives. */
-    public void kill() {
-        storage.kill();
+    /** Records that the member no longer uses the log. */
+    public void onStopped() {
         log = null;
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.raft.sim.model;
 
+import io.millrace.protocol.FlushPolicy;
 import io.millrace.raft.log.segment.LogSettings;
 import io.millrace.raft.model.RaftSettings;
 import io.millrace.raft.sim.environment.FaultProfile;
@@ -12,7 +13,6 @@ import java.util.SplittableRandom;
  * @param learners the number of other nodes that may join
  * @param log settings with small segments, so that rolling, truncation across segments and recovery happen often
  * @param cacheBytesMax the size of the entry cache; with a small cache, reads go to the files
- * @param behindBytes the amount of unwritten data at which a leader stops accepting proposals
  * @param proposeEveryMicros the mean time between proposals
  */
 public record Scenario(
@@ -23,7 +23,6 @@ public record Scenario(
         RaftSettings settings,
         LogSettings log,
         int cacheBytesMax,
-        long behindBytes,
         long proposeEveryMicros) {
     private static final int[] SIZES = {1, 2, 2, 3, 3, 3, 3, 5, 5, 5};
 
@@ -50,7 +49,6 @@ public record Scenario(
                 100 + random.nextInt(500),
                 random.nextBoolean() ? 0 : random.nextInt(2_000));
         int cacheBytesMax = new int[] {0, 400, 4_000, 1 << 20}[random.nextInt(4)];
-        long behindBytes = random.nextBoolean() ? 1 << 20 : 500 + random.nextInt(2_000);
         int learners = random.nextInt(3);
         long proposeEveryMicros = 10_000L << random.nextInt(5);
         long quiesceAfterMillis = new long[] {0, 100, 500, RaftSettings.NEVER}[random.nextInt(4)];
@@ -68,7 +66,6 @@ public record Scenario(
                         .withLeaderSilenceTimeoutMillis(leaderSilenceTimeoutMillis),
                 log,
                 cacheBytesMax,
-                behindBytes,
                 proposeEveryMicros);
     }
 
@@ -82,7 +79,6 @@ public record Scenario(
                 settings,
                 log,
                 cacheBytesMax,
-                behindBytes,
                 proposeEveryMicros);
     }
 
@@ -96,15 +92,18 @@ public record Scenario(
                 settings.withReadLeaseMillis(0),
                 log,
                 cacheBytesMax,
-                behindBytes,
                 requestEveryMicros);
+    }
+
+    public Scenario withFlush(FlushPolicy policy) {
+        return new Scenario(
+                seed, size, learners, faults, settings, log.withFlush(policy), cacheBytesMax, proposeEveryMicros);
     }
 
     @Override
     public String toString() {
         return "seed " + seed + ": " + size + " voters, " + learners + " learners, " + faults.name()
                 + ", a request every " + proposeEveryMicros + " µs, " + settings + ", " + log + ", cache "
-                + cacheBytesMax
-                + ", behind " + behindBytes;
+                + cacheBytesMax;
     }
 }

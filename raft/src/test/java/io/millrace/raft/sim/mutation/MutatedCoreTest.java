@@ -114,20 +114,22 @@ class MutatedCoreTest {
                     "Math.min(request.commitIndex(), log.verifiedIndex())",
                     "Math.min(request.commitIndex(), log.lastIndex())"),
             new Mutant(
-                    "the verified index is not reset when the leader changes",
-                    List.of(
-                            new Patch(STATE, "log.resetVerified();", ""),
-                            new Patch(RAFT_LOG, "check(index > verifiedIndex,", "check(true,"))),
+                            "the verified index is not reset when the leader changes",
+                            List.of(
+                                    new Patch(STATE, "log.resetVerified();", ""),
+                                    new Patch(RAFT_LOG, "check(index > verifiedIndex,", "check(true,")))
+                    .lastFoundIn(27),
             Mutant.of(
                     "a leader does not step down without a majority",
                     CORE,
                     "leadership.hasLostQuorum(nowMillis, state.unreachable())",
                     "leadership.hasLostQuorum(nowMillis, state.unreachable()) && nowMillis < 0"),
             Mutant.of(
-                    "a heartbeat is acknowledged only when the whole log is durable",
-                    FOLLOWER,
-                    "request.entries().isEmpty() || log.durableIndex()",
-                    "log.durableIndex()"),
+                            "a heartbeat is acknowledged only when the whole log is durable",
+                            FOLLOWER,
+                            "request.entries().isEmpty() || log.durableIndex()",
+                            "log.durableIndex()")
+                    .lastFoundIn(70),
             Mutant.of(
                     "the in-flight window is unlimited",
                     PROGRESS,
@@ -141,6 +143,12 @@ class MutatedCoreTest {
                     "private long matchIndexOf(",
                     "private java.util.Set<NodeId> withSelf() { var all = others(membership); all.add(self);"
                             + " return all; } private long matchIndexOf("),
+            // Ongaro's correction of 2015.
+            Mutant.of(
+                    "a leader changes the membership before an entry of its term is committed",
+                    "io.millrace.raft.core.ConfChangeRules",
+                    "return commitIndex >= firstIndexOfTerm;",
+                    "return true;"),
             Mutant.of(
                     "a truncation is not flushed before it is reported",
                     LOG,
@@ -152,32 +160,34 @@ class MutatedCoreTest {
                     "writer.truncateToEnd(); writer.fsync(); durableIndex.set(sealed",
                     "writer.truncateToEnd(); durableIndex.set(sealed"),
             Mutant.of(
-                            "durable entries are truncated without an intent file",
-                            LOG,
-                            "boolean wasDurable = index <= durableIndex.get();",
-                            "boolean wasDurable = false;")
-                    .lastFoundIn(69),
+                    "durable entries are truncated without an intent file",
+                    LOG,
+                    "boolean wasDurable = index <= durableIndex.get();",
+                    "boolean wasDurable = false;"),
             Mutant.of(
                     "the directory is not synced after creating a segment",
                     RECOVERY,
                     "file.flush(); storage.syncDirectory(); return new SegmentWriter",
                     "file.flush(); return new SegmentWriter"),
             Mutant.of(
-                    "recovery trusts the page cache after a failed fsync",
-                    RECOVERY,
-                    "if (provenDurable < segment.last().index()) {",
-                    "if (provenDurable < 0) {"),
+                            "recovery trusts the page cache after a failed fsync",
+                            RECOVERY,
+                            "if (provenDurable < segment.last().index()) {",
+                            "if (provenDurable < 0) {")
+                    .lastFoundIn(60),
             Mutant.of(
                             "recovery leaves a torn tail after the last valid frame",
                             RECOVERY,
                             "writer.discardTail(); changed = true;",
                             "changed = true;")
-                    .lastFoundIn(347),
+                    .lastFoundIn(378),
             new Mutant(
-                    "a snapshot replaces a log that contains its position, dropping a committed tail",
-                    List.of(
-                            new Patch(SNAPSHOTS, "if (log.matchesAt(position)) {", "if (request.offset() < 0) {"),
-                            new Patch(RAFT_LOG, "check(!matchesAt(position),", "check(true,"))),
+                            "a snapshot replaces a log that contains its position, dropping a committed tail",
+                            List.of(
+                                    new Patch(
+                                            SNAPSHOTS, "if (log.matchesAt(position)) {", "if (request.offset() < 0) {"),
+                                    new Patch(RAFT_LOG, "check(!matchesAt(position),", "check(true,")))
+                    .lastFoundIn(65),
             new Mutant(
                     "the log prefix is truncated beyond the commit index",
                     List.of(
@@ -187,22 +197,22 @@ class MutatedCoreTest {
                                     "return durableIndex;"),
                             new Patch(RAFT_LOG, "check(newStart.index() <= commitIndex,", "check(true,"))),
             Mutant.of(
-                    "a snapshot is acknowledged before it is on disk",
-                    RAFT_LOG,
-                    "durableIndex = 0; epoch++;",
-                    "durableIndex = position.index(); epoch++;"),
+                            "a snapshot is acknowledged before it is on disk",
+                            RAFT_LOG,
+                            "durableIndex = 0; epoch++;",
+                            "durableIndex = position.index(); epoch++;")
+                    .lastFoundIn(199),
             Mutant.of(
                             "the durable index of the old log is applied to a snapshot",
                             RAFT_LOG,
                             "durableIndex = 0; epoch++;",
                             "durableIndex = Math.min(durableIndex, position.index());")
-                    .lastFoundIn(340),
+                    .lastFoundIn(65),
             Mutant.of(
-                            "the configuration in a snapshot is ignored",
-                            RAFT_LOG,
-                            "configurations.restartAt(snapshot.configuration());",
-                            "")
-                    .lastFoundIn(174),
+                    "the configuration in a snapshot is ignored",
+                    RAFT_LOG,
+                    "configurations.restartAt(snapshot.configuration());",
+                    ""),
             Mutant.of(
                     "a snapshot omits its last entry",
                     SNAPSHOT_BUILDER,
@@ -223,7 +233,7 @@ class MutatedCoreTest {
                             RECOVERY,
                             "SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));",
                             "")
-                    .lastFoundIn(1_635),
+                    .lastFoundIn(71),
             Mutant.of(
                     "no snapshot is sent to a follower that needs deleted entries",
                     LEADER_STATE,
@@ -234,7 +244,7 @@ class MutatedCoreTest {
                             PROGRESS,
                             "snapshotPaused = nowMillis - lastActiveMillis > settings.electionTimeoutMillisMin();",
                             "")
-                    .lastFoundIn(120),
+                    .lastFoundIn(140),
             Mutant.of("unwritten entries are not pinned in the cache", CACHE, "cache.pinFrom(index + 1);", ""),
             Mutant.of(
                     "a truncation does not rewind the next offset",

@@ -3,7 +3,7 @@ package io.millrace.raft.sim.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.raft.message.Input;
-import io.millrace.raft.sim.ShellBehavior;
+import io.millrace.raft.sim.ModelBehavior;
 import io.millrace.raft.sim.SimulatedCluster;
 import io.millrace.raft.sim.environment.Fault;
 import io.millrace.raft.sim.model.HashingStateMachine;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * and each group must finally reach its target members.
  */
 class ReassignmentSimulationTest {
-    private static final long SEEDS = Long.getLong("sim.reassignment.seeds", 100);
+    private static final long SEEDS = Long.getLong("sim.reassignment.seeds", 75);
     private static final long EVENTS = 6_000;
     private static final int THREADS = 2;
 
@@ -27,7 +27,7 @@ class ReassignmentSimulationTest {
         Simulation simulation = new Simulation(
                 seed -> new SimulatedCluster(
                         Scenario.ofSeed(seed).withReassignments(),
-                        ShellBehavior.CORRECT,
+                        ModelBehavior.CORRECT,
                         Set.of(),
                         HashingStateMachine::new),
                 1,

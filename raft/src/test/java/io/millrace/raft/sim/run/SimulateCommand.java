@@ -24,7 +24,7 @@ import picocli.CommandLine.Spec;
         name = "simulate",
         mixinStandardHelpOptions = true,
         description = {
-            "Simulate Raft groups with injected faults, using the real core, log and partition state on simulated"
+            "Simulate Raft groups with injected faults, using the real Raft member, log and redo log on simulated"
                     + " disks, network and clocks. After every event, check that no acknowledged record is lost,"
                     + " changed or reordered.",
             "The same seed and number of steps give the same history, so a failure can be replayed."

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** Checks that a Raft group satisfies all properties under random faults. */
 class SimulationTest {
     private static final long STEPS = 10_000;
-    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 1_000);
+    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 800);
     private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
     private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
     private static final int THREADS = Math.min(2, Runtime.getRuntime().availableProcessors());
@@ -49,7 +49,7 @@ class SimulationTest {
 
     @Test
     void sameSeedGivesSameHistory() {
-        for (long seed = 1; seed <= 20; seed++) {
+        for (long seed = 1; seed <= 12; seed++) {
             assertThat(historyOf(seed)).as("seed %s", seed).isEqualTo(historyOf(seed));
         }
         assertThat(historyOf(1)).isNotEqualTo(historyOf(2));

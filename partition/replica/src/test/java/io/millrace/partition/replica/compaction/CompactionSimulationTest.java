@@ -3,7 +3,7 @@ package io.millrace.partition.replica.compaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import io.millrace.raft.sim.ShellBehavior;
+import io.millrace.raft.sim.ModelBehavior;
 import io.millrace.raft.sim.SimulatedCluster;
 import io.millrace.raft.sim.ViolationSearch;
 import io.millrace.raft.sim.environment.Fault;
@@ -46,12 +46,12 @@ public class CompactionSimulationTest {
                             "void complete(CompactedLogSummary contents) throws IOException { if (!verified) { file.flush(); }",
                             "public CompactedLogSummary verify() throws IOException {",
                             "boolean verified; public CompactedLogSummary verify() throws IOException { verified = true;")
-                    .lastFoundIn(2),
+                    .lastFoundIn(4),
             Mutant.of(
-                            "a follower merges its own records into the leader's compacted log",
-                            INCOMING,
-                            "var unused = store.install(pending);",
-                            """
+                    "a follower merges its own records into the leader's compacted log",
+                    INCOMING,
+                    "var unused = store.install(pending);",
+                    """
                     try (CompactedLog own = store.open(); var merged = store.createPending()) {
                         if (store.install(pending) && own != null && own.summary().endOffset() < summary.endOffset()) {
                             var writer = new CompactedLogWriter(merged, summary.startOffset());
@@ -67,8 +67,7 @@ public class CompactionSimulationTest {
                             store.install(merged);
                         }
                     }
-                    """)
-                    .lastFoundIn(2),
+                    """),
             Mutant.of(
                             "a tombstone is dropped in the round that first sees it with a full table",
                             CLEANER,
@@ -88,9 +87,9 @@ public class CompactionSimulationTest {
                             CLEANER,
                             "|| frame.batch().nextOffset() > cleanOffset",
                             "")
-                    .lastFoundIn(31));
+                    .lastFoundIn(15));
 
-    private static class Compacting extends ShellBehavior {
+    private static class Compacting extends ModelBehavior {
         @Override
         protected Optional<Compaction> compaction() {
             return Optional.of(new ProductionCompaction());
@@ -118,7 +117,7 @@ public class CompactionSimulationTest {
 
     @Test
     void cleaningUncommittedRecordsIsDetected() {
-        ShellBehavior bug = new Compacting() {
+        ModelBehavior bug = new Compacting() {
             @Override
             protected long cleanUpTo(long stableIndex, long lastIndex) {
                 return lastIndex;
@@ -129,7 +128,7 @@ public class CompactionSimulationTest {
 
     @Test
     void truncatingBeforeTheCompactedLogIsInstalledIsDetected() {
-        ShellBehavior bug = new Compacting() {
+        ModelBehavior bug = new Compacting() {
             @Override
             protected boolean truncatesBeforeCleaning() {
                 return true;
@@ -171,7 +170,7 @@ public class CompactionSimulationTest {
         return findViolation(new Compacting(), likelySeed);
     }
 
-    private static @Nullable String findViolation(ShellBehavior behavior, long likelySeed) {
+    private static @Nullable String findViolation(ModelBehavior behavior, long likelySeed) {
         for (long seed : ViolationSearch.seeds(likelySeed, SEARCH_SEEDS)) {
             try {
                 run(behavior, seed);
@@ -182,7 +181,7 @@ public class CompactionSimulationTest {
         return null;
     }
 
-    private static SimulatedCluster run(ShellBehavior behavior, long seed) {
+    private static SimulatedCluster run(ModelBehavior behavior, long seed) {
         Scenario scenario = seed % 4 == 0 ? Scenario.ofSeed(seed).withReassignments() : Scenario.ofSeed(seed);
         SimulatedCluster cluster = new SimulatedCluster(
                 scenario, behavior, Set.of(), () -> new HashingStateMachine(new PartitionStateMachine()));

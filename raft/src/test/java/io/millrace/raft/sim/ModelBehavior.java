@@ -1,47 +1,22 @@
 package io.millrace.raft.sim;
 
-import io.millrace.raft.core.RaftCore;
-import io.millrace.raft.membership.Configuration;
 import io.millrace.raft.message.HardState;
-import io.millrace.raft.message.Input;
 import io.millrace.raft.message.Message;
 import io.millrace.raft.model.Entry;
-import io.millrace.raft.model.NodeId;
-import io.millrace.raft.model.RaftSettings;
-import io.millrace.raft.model.TermHistory;
 import io.millrace.raft.sim.model.Compaction;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.Random;
 
 /**
- * The behavior of the code around the core, at each point where it could go wrong. The defaults are correct. A planted
- * bug overrides a method to show that the simulator detects it.
+ * The behavior of the models around the production code: the partition, the journal, the network and the clock. The
+ * defaults are correct. A planted bug overrides a method to show that the simulator detects it.
  */
-public class ShellBehavior {
-    public static final ShellBehavior CORRECT = new ShellBehavior();
-
-    /** Returns whether an output is performed only after its hard state is durable. */
-    boolean waitsForHardState() {
-        return true;
-    }
+public class ModelBehavior {
+    public static final ModelBehavior CORRECT = new ModelBehavior();
 
     /** Returns the hard state that a member recovers after a restart. */
     HardState recovered(HardState durable) {
         return durable;
-    }
-
-    /** Creates the core; see {@link RaftCore#RaftCore}. */
-    RaftCore core(
-            NodeId self,
-            Configuration atStart,
-            RaftSettings settings,
-            HardState hardState,
-            TermHistory log,
-            Random random,
-            long nowMillis) {
-        return new RaftCore(self, atStart, settings, hardState, log, random, nowMillis);
     }
 
     /** Returns the initial hard state of a member that has lost its disk. */
@@ -49,41 +24,8 @@ public class ShellBehavior {
         return recovering;
     }
 
-    /** Returns whether writes are reported as durable before they are synced. */
-    boolean reportsBeforeSync() {
-        return false;
-    }
-
-    /**
-     * Returns the flush delay if records are acknowledged before the fsync (decision 013), or 0 if they are
-     * acknowledged after it.
-     */
-    long flushDelayMicros() {
-        return 0;
-    }
-
-    /** Returns whether a sync makes all earlier writes durable. */
-    boolean syncs() {
-        return true;
-    }
-
-    /** Returns the truncation that is applied to the disk. */
-    OptionalLong truncation(OptionalLong truncateFrom) {
-        return truncateFrom;
-    }
-
-    /** Returns the durability report that is delivered to the core. */
-    Input.Durable reported(Shell shell, Input.Durable durable) {
-        return durable;
-    }
-
     /** Returns whether quiesced members are notified of unreachable nodes. */
     boolean detectsFailures() {
-        return true;
-    }
-
-    /** Returns whether a leader confirms its leadership with a majority before serving a read. */
-    boolean confirmsLeadership() {
         return true;
     }
 
@@ -92,7 +34,7 @@ public class ShellBehavior {
         return true;
     }
 
-    Message outgoing(Shell shell, Message message) {
+    Message outgoing(RunningReplica replica, Message message) {
         return message;
     }
 
@@ -100,16 +42,8 @@ public class ShellBehavior {
         return true;
     }
 
-    Message incoming(Shell shell, Message message) {
+    Message incoming(RunningReplica replica, Message message) {
         return message;
-    }
-
-    /**
-     * Returns whether entries that were read may be sent. Only the leader of the term in which they were requested may
-     * send them.
-     */
-    boolean maySend(boolean isLeaderInReadTerm) {
-        return isLeaderInReadTerm;
     }
 
     /** Returns the index up to which the state machine applies entries. */
