@@ -29,6 +29,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Set;
+import java.util.SplittableRandom;
 
 /**
  * The application of a plan to one locked data directory. Every step can be repeated after a crash.
@@ -93,8 +94,8 @@ final class RecoveryExecutor {
         try (SegmentedLog log = open(partition.source().group(), OffsetReader.recordBatches())) {
             long next = partition.log().last().index() + 1;
             log.truncateFrom(next); // removes the entries of an interrupted attempt
-            log.append(
-                    List.of(new Entry(next, plan.term(), EntryType.CONFIGURATION, MembershipCodec.encode(soleVoter))));
+            log.append(List.of(
+                    new Entry(next, plan.term(), EntryType.CONFIGURATION, MembershipCodec.encode(inNewIncarnation()))));
             if (partition.offsetGap() > 0) {
                 log.append(List.of(new Entry(
                         next + 1, plan.term(), EntryType.DATA, gap(log.nextOffset(), partition.offsetGap()))));
@@ -107,6 +108,15 @@ final class RecoveryExecutor {
                 log.append(List.of(new Entry(index, plan.term(), EntryType.DATA, Payload.wrap(batch))));
             }
         }
+    }
+
+    /**
+     * Returns this broker as the only voter, in an incarnation that the log has never named. If the replica was rebuilt
+     * once, its log names incarnation 1. A replica in incarnation 0 would take that as the order to discard its log.
+     */
+    private Membership inNewIncarnation() {
+        long incarnation = new SplittableRandom(plan.cluster().clusterId().hashCode()).nextLong() | 1;
+        return soleVoter.with(new NodeId(directory.brokerId()), Membership.MemberType.VOTER, incarnation);
     }
 
     private Payload gap(long baseOffset, int offsets) {

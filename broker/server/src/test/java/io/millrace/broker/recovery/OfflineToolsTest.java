@@ -33,8 +33,10 @@ import io.millrace.raft.log.segment.OffsetReader;
 import io.millrace.raft.log.segment.SegmentIndex;
 import io.millrace.raft.log.storage.FileStorage;
 import io.millrace.raft.log.table.LossMark;
+import io.millrace.raft.membership.MembershipCodec;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.NodeId;
 import io.millrace.raft.model.Payload;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -189,6 +191,18 @@ class OfflineToolsTest {
         try (DataDirectory directory = DataDirectory.open(settings(1))) {
             assertThat(directory.cluster().orElseThrow().identity().replacedClusterIds())
                     .containsExactly("old");
+        }
+    }
+
+    @Test
+    void recoveredReplicaDoesNotReturnToAnEarlierIncarnation() throws IOException {
+        run(0, confirmed(recover(1, "--all")));
+
+        try (SegmentedLog log = open(replica(1, ORDERS), OffsetReader.recordBatches())) {
+            long incarnation =
+                    MembershipCodec.decode(log.read(4, 4, 1).get(0).payload()).incarnationOf(new NodeId(1));
+            // Rebuilds count up from 0. A replica discards a log that names the successor of its incarnation.
+            assertThat(Math.abs(incarnation)).isGreaterThan(1_000_000);
         }
     }
 
