@@ -53,11 +53,11 @@ class ProducerApiTest {
         Producer producer = fixture.client.newProducer();
         List<Runnable> waits = List.of(
                 () -> producer.sendSync(value("a")),
-                () -> producer.send(value("b"))
-                        .thenApply(RecordMetadata::offset)
-                        .join(),
+                () -> producer.send(value("b")).join(),
                 () -> producer.sendBatch(List.of(value("c"))).join(),
-                () -> CompletableFuture.allOf(producer.send(value("d"))).join(),
+                () -> CompletableFuture.allOf(
+                                producer.send(value("d")).thenCompose(sent -> producer.send(value("chained"))))
+                        .join(),
                 () -> {
                     Semaphore done = new Semaphore(0);
                     producer.send(value("e"), (metadata, failure) -> {
@@ -76,7 +76,7 @@ class ProducerApiTest {
         producer.flush();
 
         assertThat(returned).isEqualTo(numbers);
-        assertThat(cluster.values("orders", 0)).hasSize(50 * 7);
+        assertThat(cluster.values("orders", 0)).hasSize(50 * 8);
     }
 
     @Test

@@ -103,8 +103,14 @@ final class TopologyProcessor implements Transactional.Processor {
 
     @Override
     public Source<ProducerRecord, ?> process(TransactionInput input) {
-        input.forEachRemaining(
-                record -> taskOf(record.topicPartition(), input::isCancelled).process(record));
+        input.forEachRemaining(record -> {
+            Task task = taskOf(record.topicPartition(), input::isCancelled);
+            task.process(record);
+            // One record can load a whole window.
+            if (task.stores().stream().anyMatch(WindowStore::hasSpilled)) {
+                limitHeap(List.of());
+            }
+        });
         List<ProducerRecord> output = new ArrayList<>();
         tasks.values().forEach(task -> output.addAll(task.flush()));
         limitHeap(List.of());
@@ -136,9 +142,12 @@ final class TopologyProcessor implements Transactional.Processor {
                 throw new CancellationException();
             }
             FetchedRecords fetched = reader.fetch(offset).join();
-            fetched.records()
-                    .forEach(record -> store.restore(
-                            new WindowStore.Change(Objects.requireNonNull(record.key()), record.value())));
+            for (var record : fetched.records()) {
+                store.restore(new WindowStore.Change(Objects.requireNonNull(record.key()), record.value()));
+                if (store.hasSpilled()) {
+                    limitHeap(List.of(store));
+                }
+            }
             limitHeap(List.of(store));
             offset = fetched.nextOffset();
         }

@@ -63,6 +63,10 @@ final class WindowStore {
         windows.spill(startMillis -> hasPassed(highestTimeMillis, startMillis));
     }
 
+    boolean hasSpilled() {
+        return windows.hasSpilled();
+    }
+
     void close() {
         windows.close();
     }

@@ -40,6 +40,10 @@ final class WindowTable implements AutoCloseable {
         return aggregateBytes + (long) spilled.size() * ENTRY_OVERHEAD_BYTES;
     }
 
+    boolean hasSpilled() {
+        return !spilled.isEmpty();
+    }
+
     boolean isEmpty() {
         return inMemory.isEmpty() && spilled.isEmpty();
     }

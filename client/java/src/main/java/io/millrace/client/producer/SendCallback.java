@@ -6,6 +6,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A callback for the result of a send. It normally runs on one of the client's threads and should not block. If the
  * producer rejects the record immediately, it runs inside {@code send}.
+ *
+ * <p>The callbacks of a partition run in the order of the sends, one at a time. The exception is a record that was sent
+ * from a callback that is still running. Its callback runs at once on another thread, in case the sender waits for it.
  */
 @FunctionalInterface
 public interface SendCallback {

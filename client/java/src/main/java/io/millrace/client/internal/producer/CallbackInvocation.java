@@ -11,6 +11,9 @@ final class CallbackInvocation {
 
     private volatile boolean returned;
 
+    /** A callback that may be waiting for this one, and so for the records that this one sends. */
+    private volatile @Nullable CallbackInvocation waiter;
+
     private CallbackInvocation() {}
 
     /** Returns the callback that this thread is running, or null. */
@@ -18,8 +21,17 @@ final class CallbackInvocation {
         return CURRENT.get();
     }
 
-    boolean isRunning() {
-        return !returned;
+    /** Returns this invocation or its nearest waiter that is still running, or null if all have returned. */
+    @Nullable CallbackInvocation nearestRunning() {
+        CallbackInvocation next = this;
+        while (next != null && next.returned) {
+            next = next.waiter;
+        }
+        return next;
+    }
+
+    void setWaiter(@Nullable CallbackInvocation other) {
+        waiter = other;
     }
 
     /**
@@ -37,6 +49,8 @@ final class CallbackInvocation {
             thread.getUncaughtExceptionHandler().uncaughtException(thread, e);
         } finally {
             invocation.returned = true;
+            invocation.waiter = invocation.nearestRunning(); // so that a long chain of sends retains nothing
+
             CURRENT.set(outer);
         }
     }

@@ -3,6 +3,7 @@ package io.millrace.client.internal.producer;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendCallback;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +29,7 @@ final class NestedCallback implements SendCallback {
     }
 
     static boolean mayBeAwaited(SendCallback callback) {
-        return callback instanceof NestedCallback nested && nested.sender.isRunning();
+        return callback instanceof NestedCallback nested && nested.sender.nearestRunning() != null;
     }
 
     /** The second call waits for the first, so that a flush or a commit cannot return before the callback has run. */
@@ -36,6 +37,7 @@ final class NestedCallback implements SendCallback {
     public synchronized void onCompletion(@Nullable RecordMetadata metadata, @Nullable MillraceException exception) {
         if (!delivered) {
             delivered = true;
+            Objects.requireNonNull(CallbackInvocation.current()).setWaiter(sender.nearestRunning());
             callback.onCompletion(metadata, exception);
         }
     }

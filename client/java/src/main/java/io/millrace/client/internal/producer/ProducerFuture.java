@@ -27,7 +27,7 @@ class ProducerFuture<T> extends CompletableFuture<T> {
 
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
-        return new ProducerFuture<>(producer, sender);
+        return new ProducerFuture<>(producer, null); // A stage can also depend on the results of other senders.
     }
 
     @Override

@@ -154,7 +154,8 @@ final class TransactionWrites {
     }
 
     private synchronized void fail(MillraceException error) {
-        if (failure == null) {
+        // A record that was cancelled by another one's failure can report its result first; see NestedCallback.
+        if (failure == null || failure.errorCode() == ErrorCode.CLOSED) {
             failure = error;
         }
     }
