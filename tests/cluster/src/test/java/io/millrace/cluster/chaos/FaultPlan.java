@@ -65,7 +65,7 @@ public final class FaultPlan {
 
     /**
      * Generates one fault of each group for every 30 s. Files are damaged only once, because the data survives only the
-     * damage of a minority. A broker with a faulty disk gets no other fault, because a process can neither die nor
+     * damage of a minority. A broker with a faulty disk is not killed or paused, because a process can neither die nor
      * start on it.
      */
     public static List<Fault> oneOfEach(List<List<Fault.Kind>> groups, Random random, long millis) {

@@ -4,7 +4,6 @@ import io.millrace.cluster.chaos.ChaosMain;
 import io.millrace.cluster.combined.client.Workload;
 import io.millrace.cluster.combined.model.Event;
 import io.millrace.cluster.combined.model.Event.Exercised;
-import io.millrace.cluster.combined.model.Event.Finished;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Started;
 import io.millrace.cluster.combined.model.Event.Write;
@@ -25,10 +24,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
@@ -182,7 +181,7 @@ final class CombinedMain implements Callable<Integer> {
             } finally {
                 Runtime.getRuntime().removeShutdownHook(hook);
             }
-            workload.history.add(new Finished());
+
         } catch (Exception | AssertionError e) {
             e.printStackTrace();
             workload.fail(Rule.HEALTH, "the run could not continue: " + e);
@@ -229,7 +228,10 @@ final class CombinedMain implements Callable<Integer> {
                         .toList());
         boolean passed = true;
         for (List<Violation> violations : Model.check(history).stream()
-                .collect(Collectors.groupingBy(Violation::rule, TreeMap::new, Collectors.toList()))
+                .collect(Collectors.groupingBy(
+                        violation -> List.of(violation.rule(), knownDefect(violation, plan)),
+                        LinkedHashMap::new,
+                        Collectors.toList()))
                 .values()) {
             Optional<KnownDefect> known = knownDefect(violations.get(0), plan);
             passed &= known.isPresent();

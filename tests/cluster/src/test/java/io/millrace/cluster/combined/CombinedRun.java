@@ -8,8 +8,11 @@ import io.millrace.cluster.combined.client.ClientThread;
 import io.millrace.cluster.combined.client.Clients;
 import io.millrace.cluster.combined.client.Readers;
 import io.millrace.cluster.combined.client.Workload;
+import io.millrace.cluster.combined.model.Event;
+import io.millrace.cluster.combined.model.Event.Finished;
 import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
+import io.millrace.cluster.combined.model.History.Timed;
 import io.millrace.cluster.combined.model.Model;
 import io.millrace.cluster.combined.model.Rule;
 import io.millrace.cluster.combined.model.Violation;
@@ -35,6 +38,12 @@ final class CombinedRun implements AutoCloseable {
     /** The drain gives up after this long without progress. */
     private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(60);
 
+    private static final List<Feature> WRITERS = List.of(
+            Feature.KAFKA_PRODUCER,
+            Feature.TRANSACTIONS,
+            Feature.KAFKA_TRANSACTIONS,
+            Feature.DELAYS,
+            Feature.HALF_MESSAGES);
     private static final int SMALL_BACKLOG = 50;
     private static final int PROBES_PER_SECOND = 3;
 
@@ -96,7 +105,7 @@ final class CombinedRun implements AutoCloseable {
                     } else {
                         continueAfterSwitch(remaining);
                     }
-                    Await.untilAsserted(inspector::describeTopics);
+                    describeTopics(isSkipped);
                     if (remaining.isEmpty()) {
                         finish(clients, isSkipped);
                     } else {
@@ -135,6 +144,7 @@ final class CombinedRun implements AutoCloseable {
         } finally {
             sites.faults.problems().forEach(problem -> workload.fail(Rule.HEALTH, problem));
         }
+        operator.catchUp();
         sites.first.awaitReplicated();
         inspector.sampleMechanisms();
         // An outage of the store counts only if a request has met it.
@@ -147,10 +157,24 @@ final class CombinedRun implements AutoCloseable {
 
     private void continueAfterSwitch(List<SwitchKind> remaining) throws Exception {
         sites.faults.log("the clients continue on " + sites.primary());
+        Await.untilAsserted(inspector::describeTopics);
         new Readers(workload, sites.primary().client()).scanAll("the scan after the switch", true);
         switches.prepareStandby(remaining);
         if (!remaining.isEmpty()) {
             whileOperating(() -> Thread.sleep(BETWEEN_SWITCHES_MILLIS));
+        }
+    }
+
+    /** The broker that responds may not have the last change yet, so a mismatch gets a few more attempts. */
+    private void describeTopics(Predicate<Violation> isSkipped) throws InterruptedException {
+        for (int attempt = 0; attempt < 5; attempt++) {
+            Await.untilAsserted(inspector::describeTopics);
+            if (Model.checkLastEpoch(workload.history.events()).stream()
+                    .filter(violation -> violation.rule() == Rule.SETTINGS)
+                    .allMatch(isSkipped)) {
+                return;
+            }
+            Thread.sleep(CHECK_INTERVAL_MILLIS);
         }
     }
 
@@ -167,9 +191,11 @@ final class CombinedRun implements AutoCloseable {
     private void finish(Clients clients, Predicate<Violation> isSkipped) throws InterruptedException {
         sites.faults.log("the calm period begins");
         workload.beginCalm();
+        long calmAt = workload.history.now();
         ClientThread healthyTenant = clients.startHealthyTenant();
         clients.burstWithin(CALM_MILLIS / 3);
         Thread.sleep(CALM_MILLIS);
+        Await.until("each writer succeeds", () -> workload.notExercisedSince(calmAt, WRITERS), List::isEmpty);
         inspector.sampleMechanisms();
         clients.stopWriters();
         sites.faults.log("the writers have stopped");
@@ -198,10 +224,11 @@ final class CombinedRun implements AutoCloseable {
     private void drain(Predicate<Violation> isSkipped, ClientThread healthyTenant) throws InterruptedException {
         Set<List<Violation>> earlier = new HashSet<>();
         int backlog = Integer.MAX_VALUE;
-        for (long progressNanos = System.nanoTime(); System.nanoTime() - progressNanos < STALL_NANOS; ) {
+        for (long progressNanos = System.nanoTime(); ; ) {
             boolean isWriting = healthyTenant.isAlive();
             Await.untilAsserted(inspector::describeLags);
-            List<Violation> pending = Model.checkLastEpoch(workload.history.events()).stream()
+            List<Timed<Event>> events = workload.history.events();
+            List<Violation> pending = Model.checkLastEpoch(events).stream()
                     .filter(Violation::pending)
                     .toList();
             if (pending.size() < SMALL_BACKLOG || pending.size() >= backlog) {
@@ -209,12 +236,14 @@ final class CombinedRun implements AutoCloseable {
             }
             backlog = pending.size();
             boolean hasChanged = earlier.add(pending);
-            if (!isWriting
-                    && (pending.isEmpty() || (!hasChanged && pending.stream().allMatch(isSkipped)))) {
-                return;
-            }
             if (hasChanged) {
                 progressNanos = System.nanoTime();
+            }
+            boolean isDone = !isWriting
+                    && (pending.isEmpty() || (!hasChanged && pending.stream().allMatch(isSkipped)));
+            if (isDone || System.nanoTime() - progressNanos > STALL_NANOS) {
+                workload.history.add(new Finished(events.size()));
+                return;
             }
             Thread.sleep(CHECK_INTERVAL_MILLIS);
         }

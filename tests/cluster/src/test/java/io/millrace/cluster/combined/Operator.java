@@ -31,11 +31,16 @@ import java.util.OptionalInt;
 import java.util.Random;
 import java.util.TreeMap;
 
-/** The person who sets up the topics and changes them under load. A change is repeated until it is confirmed. */
+/**
+ * The person who sets up the topics and changes them under load. A change of settings is repeated until it is
+ * confirmed.
+ */
 final class Operator {
     static final String ROUTE = "even-ids";
     private static final String SHORT_RETENTION = "20000";
     private static final String LONG_RETENTION = "2592000000";
+    private static final List<Feature> OPERATIONS =
+            List.of(Feature.CHANGE_SETTINGS, Feature.ADD_PARTITIONS, Feature.TRIM, Feature.REASSIGN, Feature.DRAIN);
     private static final int PARTITIONS_MAX = 5;
     private static final String SCHEMA = "{\"type\": \"object\", \"properties\": {\"id\": {\"type\": \"integer\"}}}";
 
@@ -174,7 +179,8 @@ final class Operator {
                 "20000",
                 "heartbeat.interval.ms",
                 "1000"));
-        settings.put("max.retries", plan.has(Feature.RETRIES) ? Integer.toString(random.nextInt(1, 3)) : "15");
+        int retries = plan.has(Feature.RETRIES) ? random.nextInt(1, 3) : 15;
+        settings.put("max.retries", Integer.toString(retries));
         settings.put("ordering", plan.has(Feature.KEY_ORDER) ? "key" : "none");
         if (plan.has(Feature.PRIORITIES)) {
             settings.put("priority", plan.has(Feature.PRIORITY_FROM_HEADER) ? "headers.priority" : "json.priority");
@@ -188,7 +194,8 @@ final class Operator {
                 group,
                 plan.has(Feature.KEY_ORDER),
                 plan.has(Feature.PRIORITIES, Feature.FAIRNESS),
-                group.equals(Feature.KAFKA_QUEUE.name())));
+                group.equals(Feature.KAFKA_QUEUE.name()),
+                retries));
     }
 
     private void createRoute() {
@@ -213,14 +220,20 @@ final class Operator {
 
     /** Performs each planned operation once, in random order. */
     void operate(ClientThread thread) {
-        List<Feature> operations = new ArrayList<>(List.of(
-                Feature.CHANGE_SETTINGS, Feature.ADD_PARTITIONS, Feature.TRIM, Feature.REASSIGN, Feature.DRAIN));
+        List<Feature> operations = new ArrayList<>(OPERATIONS);
         Collections.shuffle(operations, random);
         for (Feature operation : operations) {
             if (thread.pause(random.nextInt(4_000)) && plan.has(operation)) {
                 perform(operation, Plan.pick(random, Workload.TOPICS));
             }
         }
+    }
+
+    /** Performs the operations that the faults have prevented so far. They must succeed now. */
+    void catchUp() {
+        workload.notExercisedSince(0, OPERATIONS)
+                .forEach(
+                        operation -> Await.untilAsserted(() -> perform(operation, Plan.pick(random, Workload.TOPICS))));
     }
 
     private void perform(Feature operation, String topic) {
@@ -243,7 +256,10 @@ final class Operator {
                 }
                 OffsetRange range =
                         client().reader(topic, partition.partition()).offsets().join();
-                long before = Math.max(range.earliest(), range.latest() - random.nextInt(60));
+                long before = Math.max(range.earliest(), range.latest() - random.nextInt(30));
+                if (before == range.earliest()) {
+                    return;
+                }
                 history.add(new Trimmed(new Position(topic, partition.partition(), before)));
                 admin.deleteRecords(topic, partition.partition(), before);
             }

@@ -29,7 +29,7 @@ import java.util.Set;
 
 /** The operations that start a new epoch. Each follows its guide, while the clients keep running for as long as possible. */
 final class Switches {
-    private static final String TIMEOUT = "--timeout=60s";
+    private static final String TIMEOUT = "--timeout=" + Await.TIMEOUT.toSeconds() + "s";
 
     private final Workload workload;
     private final Plan plan;
@@ -155,7 +155,7 @@ final class Switches {
             sites.faults.store().heal();
             isPromoted = result.exitCode() == 0;
             if (!isPromoted) {
-                workload.fail(Rule.OPERATION, "promote has failed while the store was down: " + result.err());
+                workload.fail(Rule.STORE_INDEPENDENCE, "promote has failed while the store was down: " + result.err());
             }
         }
         if (!isPromoted) {
@@ -303,10 +303,10 @@ final class Switches {
                 if (Workload.TOPICS.contains(topic.name())) {
                     Await.until(
                             "the open transactions have ended",
-                            () -> site.client()
-                                            .reader(topic.name(), partition)
-                                            .offsets()
-                                            .get()
+                            () -> Await.untilReturned(() -> site.client()
+                                                    .reader(topic.name(), partition)
+                                                    .offsets()
+                                                    .get())
                                             .latest()
                                     >= end);
                 }

@@ -4,6 +4,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.combined.model.Event.QueueScanned;
 import io.millrace.cluster.combined.plan.Feature;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -32,8 +33,8 @@ public final class Clients implements AutoCloseable {
         kafka = new KafkaProtocol(String.join(",", cluster.addresses()));
         writers = new Writers(workload, client);
         startWriters();
-        writerThreads = List.copyOf(threads);
-        // Their checkers must outlast the other writers.
+        writerThreads = new ArrayList<>(threads);
+        // The producers of half messages keep running after the other writers, because they must respond to checks.
         Workload.TOPICS.forEach(
                 topic -> startIf(Feature.HALF_MESSAGES, thread -> writers.prepare(thread, topic, () -> writing)));
         startReaders(new Readers(workload, client));
@@ -74,11 +75,13 @@ public final class Clients implements AutoCloseable {
 
     /** Starts one burst at a random time within a period, if the plan has bursts. */
     public void burstWithin(long millis) {
+        int before = threads.size();
         startIf(Feature.BURSTS, thread -> {
             if (thread.pause(thread.random.nextLong(millis))) {
                 writers.burst(thread, anyProducer(thread));
             }
         });
+        writerThreads.addAll(threads.subList(before, threads.size()));
     }
 
     private void startIf(Feature feature, ClientThread.Session session) {

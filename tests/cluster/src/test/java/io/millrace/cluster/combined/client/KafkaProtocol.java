@@ -25,6 +25,7 @@ import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -121,8 +122,15 @@ record KafkaProtocol(String bootstrap) implements Protocol {
             }
 
             @Override
-            public void commit() {
-                consumer.commitSync();
+            public void commit(Collection<Position> next) {
+                if (next.isEmpty()) {
+                    consumer.commitSync();
+                } else {
+                    consumer.commitSync(next.stream()
+                            .collect(Collectors.toMap(
+                                    each -> new org.apache.kafka.common.TopicPartition(each.topic(), each.partition()),
+                                    each -> new OffsetAndMetadata(each.offset()))));
+                }
             }
 
             @Override

@@ -6,6 +6,7 @@ import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.producer.BatchCompression;
@@ -20,10 +21,13 @@ import io.millrace.client.queue.QueueSettings;
 import io.millrace.cluster.combined.model.Event.Action;
 import io.millrace.cluster.combined.model.Position;
 import io.millrace.cluster.combined.plan.Feature;
+import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 
 /** Millrace's own Java client. */
 record NativeProtocol(MillraceClient client, boolean followerReads) implements Protocol {
@@ -83,8 +87,15 @@ record NativeProtocol(MillraceClient client, boolean followerReads) implements P
             }
 
             @Override
-            public void commit() {
-                consumer.commitSync();
+            public void commit(Collection<Position> next) {
+                if (next.isEmpty()) {
+                    consumer.commitSync();
+                } else {
+                    consumer.commitSync(next.stream()
+                            .collect(Collectors.toMap(
+                                    each -> new TopicPartition(each.topic(), each.partition()),
+                                    each -> new OffsetAndMetadata(each.offset()))));
+                }
             }
 
             @Override

@@ -8,6 +8,7 @@ import io.millrace.cluster.combined.model.Event.Action;
 import io.millrace.cluster.combined.model.Position;
 import io.millrace.cluster.combined.plan.Feature;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -37,7 +38,8 @@ interface Protocol {
     interface Member extends AutoCloseable {
         List<ConsumerRecord> poll();
 
-        void commit();
+        /** Commits these offsets. Without any, it commits the positions, which also pass transaction markers. */
+        void commit(Collection<Position> next);
 
         @Override
         void close();

@@ -102,7 +102,7 @@ public final class Readers {
                 }
                 thread.handleRecords();
                 try {
-                    member.commit();
+                    member.commit(next.values());
                     next.values().forEach(position -> {
                         history.add(new Committed(group.name(), position));
                         workload.exercised(group);
@@ -230,7 +230,11 @@ public final class Readers {
                 Integer.parseInt(header.apply("original.partition")),
                 Long.parseLong(header.apply("original.offset")));
         history.add(new DeadLetter(
-                header.apply("consumer.group"), source, Workload.idOf(record.headers()), record.offset()));
+                header.apply("consumer.group"),
+                source,
+                Workload.idOf(record.headers()),
+                Integer.parseInt(header.apply("retry.count")),
+                record.offset()));
         workload.exercised("dead letters");
     }
 

@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -69,7 +68,7 @@ public final class Workload {
     public volatile int schemaId;
 
     private final AtomicLong lastId = new AtomicLong();
-    private final Set<String> exercised = ConcurrentHashMap.newKeySet();
+    private final Map<String, Long> exercisedAt = new ConcurrentHashMap<>();
     private volatile boolean calm;
 
     public Workload(Plan plan) {
@@ -83,9 +82,16 @@ public final class Workload {
     }
 
     public void exercised(String mechanism) {
-        if (exercised.add(mechanism)) {
+        if (exercisedAt.put(mechanism, history.now()) == null) {
             history.add(new Exercised(mechanism));
         }
+    }
+
+    /** Returns those of the features that the plan has, and that have not taken effect since a time. */
+    public List<Feature> notExercisedSince(long since, List<Feature> features) {
+        return features.stream()
+                .filter(feature -> plan.has(feature) && exercisedAt.getOrDefault(feature.name(), -1L) < since)
+                .toList();
     }
 
     public void fail(Rule rule, String text) {

@@ -10,6 +10,7 @@ import io.millrace.cluster.combined.model.Event.Appended;
 import io.millrace.cluster.combined.model.Event.Decided;
 import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.WriteKind;
+import io.millrace.cluster.combined.model.Rule;
 import io.millrace.cluster.combined.plan.Feature;
 import io.millrace.cluster.combined.plan.Plan;
 import java.time.Duration;
@@ -117,9 +118,10 @@ record Writers(Workload workload, MillraceClient client) {
                                 .get()) {
                     workload.exercised(Feature.DEDUPLICATION);
                 }
-                if (workload.hasSetting(topic, "value.schema.validation")) {
-                    out.send(workload.variantOf(original, workload.value("{\"id\":\"text\"}")), "invalid")
-                            .get();
+                if (workload.hasSetting(topic, "value.schema.validation")
+                        && out.send(workload.variantOf(original, workload.value("{\"id\":\"text\"}")), "invalid")
+                                .get()) {
+                    workload.fail(Rule.VISIBILITY, "an invalid record was acknowledged in " + topic);
                 }
                 if (workload.hasSetting(topic, "cleanup.policy")
                         && out.send(workload.variantOf(original, null), "").get()) {
@@ -214,7 +216,8 @@ record Writers(Workload workload, MillraceClient client) {
         };
         try (HalfMessageProducer producer =
                 client.scheduler().halfMessageProducer(topic, "checkers", Duration.ofSeconds(1), checker)) {
-            // After a restore, the first check would take five minutes.
+            // As the guide to backups says, a restored message gets a check interval of five minutes. Do not wait for
+            // that.
             for (ScheduledMessage message : client.scheduler().list(topic, 1_000)) {
                 if (message.state() == ScheduledMessage.State.PREPARED) {
                     client.scheduler()

@@ -67,7 +67,7 @@ public sealed interface Event {
     /** The position that a broker has returned to one producer instance. */
     record Appended(long id, long producer, Position position) implements Event {}
 
-    /** A broker has confirmed that the writes of a unit will become visible, or that they never will. */
+    /** It is certain that the writes of a unit will become visible, or that they never will. */
     record Decided(long unit, boolean visible) implements Event {}
 
     /** A route for the records with even ids, or a pipeline for all records. Neither copies tombstones. */
@@ -77,7 +77,7 @@ public sealed interface Event {
     record Subscribed(String reader) implements Event {}
 
     /** A share group. It is fair if priorities or fairness keys protect the healthy tenant. */
-    record QueueCreated(String group, boolean keyOrder, boolean fair, boolean kafka) implements Event {}
+    record QueueCreated(String group, boolean keyOrder, boolean fair, boolean kafka, int retriesMax) implements Event {}
 
     /**
      * A record that any kind of reader has received.
@@ -101,7 +101,7 @@ public sealed interface Event {
     record Confirmed(long settledAt) implements Event {}
 
     /** A record at an offset of a dead-letter topic. */
-    record DeadLetter(String group, Position source, long id, long offset) implements Event {}
+    record DeadLetter(String group, Position source, long id, int retries, long offset) implements Event {}
 
     /** A request that began at {@code since} found that a share group had scanned all its partitions to their ends. */
     record QueueScanned(String group, long since) implements Event {}
@@ -133,8 +133,8 @@ public sealed interface Event {
     /** The cluster is healthy, and no fault, operation or absence of a reader follows. */
     record Calm() implements Event {}
 
-    /** The run has given its readers the time to catch up. */
-    record Finished() implements Event {}
+    /** The run has given its readers the time to catch up. It has judged that by this many events. */
+    record Finished(int events) implements Event {}
 
     /** A violation that needs no model, such as a broker that has exited. */
     record Failure(Rule rule, String text) implements Event {}

@@ -112,15 +112,18 @@ final class ExpectedLog {
     boolean mayBeRemovedUnseen(Timed<Write> timed, String topic) {
         Write write = timed.event();
         boolean isTrimmed = trims.stream()
-                .anyMatch(trim ->
-                        trim.at() > timed.at() && trim.event().before().topic().equals(topic));
+                .anyMatch(trim -> trim.at() > Math.max(timed.at(), write.timestampMillis() * 1_000)
+                        && trim.event().before().topic().equals(topic));
         return isTrimmed
                 || mayHaveExpired(write, topic, view.endedAt)
                 || (isCompacted(topic)
-                        && byKey.keySet().stream()
-                                .anyMatch(
-                                        key -> key.key().equals(write.content().key())
-                                                && key.partition().topic().equals(topic)));
+                        && entries.values().stream()
+                                .anyMatch(other -> other.knownAt() > timed.at()
+                                        && other.write()
+                                                .content()
+                                                .key()
+                                                .equals(write.content().key())
+                                        && other.position().topic().equals(topic)));
     }
 
     private boolean mayHaveExpired(Write write, String topic, long at) {

@@ -102,8 +102,32 @@ final class ExpectedSettings {
                 .map(expected -> "expected " + expected + ", but got " + timed.event());
     }
 
-    /** Compares the last description of each topic with the change before it. */
+    /** Returns the effective values of the settings that the operator has used for a topic. */
+    private Map<String, String> valuesOf(Described topic) {
+        Map<String, String> values = new HashMap<>(topic.inherited());
+        values.putAll(topic.settings());
+        values.keySet().removeIf(name -> periodsOf(topic.topic()).stream()
+                .noneMatch(period -> period.from() > 0 && period.settings().containsKey(name)));
+        return values;
+    }
+
+    /**
+     * Compares the descriptions around the last switch, and each topic's last description with the change before it.
+     */
     void check() {
+        Map<String, Timed<Described>> previous = new HashMap<>();
+        for (Timed<Described> timed : view.all(Described.class)) {
+            Timed<Described> before = previous.put(timed.event().topic(), timed);
+            if (before != null
+                    && before.at() < view.startedAt
+                    && timed.at() > view.startedAt
+                    && !view.isRecreatedAfter(timed.event().topic(), before.at())
+                    && !valuesOf(timed.event())
+                            .entrySet()
+                            .containsAll(valuesOf(before.event()).entrySet())) {
+                view.broken(Rule.SETTINGS_KEPT, before.event() + " has become " + timed.event());
+            }
+        }
         Map<String, Timed<Described>> last = new TreeMap<>();
         view.current(Described.class).forEach(timed -> last.put(timed.event().topic(), timed));
         last.values().forEach(timed -> mismatchOf(timed).ifPresent(text -> view.broken(Rule.SETTINGS, text)));

@@ -31,10 +31,12 @@ public final class Model {
                         .forEach(violations::add);
             }
         }
-        boolean isFinished = !History.select(history, Finished.class).isEmpty();
         checkLastEpoch(history).stream()
-                .filter(violation -> isFinished || !violation.pending())
+                .filter(violation -> !violation.pending())
                 .forEach(violations::add);
+        History.select(history, Finished.class)
+                .forEach(finished -> violations.addAll(
+                        checkLastEpoch(history.subList(0, finished.event().events()))));
         return List.copyOf(violations);
     }
 

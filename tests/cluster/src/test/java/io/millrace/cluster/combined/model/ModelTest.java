@@ -90,7 +90,7 @@ class ModelTest {
 
     private void assertBroken(Rule... rules) {
         List<Timed<Event>> finished = new ArrayList<>(history);
-        finished.add(new Timed<>(now + 1, new Finished()));
+        finished.add(new Timed<>(now + 1, new Finished(history.size())));
         List<Violation> violations = Model.check(finished);
         assertThat(violations.stream().map(Violation::rule).distinct())
                 .as("%s", violations)
@@ -224,7 +224,7 @@ class ModelTest {
 
     @Test
     void queueFinishesEachJobOnce() {
-        add(new QueueCreated("queue", false, false, false));
+        add(new QueueCreated("queue", false, false, false, 1));
         write(1, "a");
         settle(1, Action.RELEASE);
         assertBroken(Rule.QUEUE_PROGRESS);
@@ -237,7 +237,7 @@ class ModelTest {
 
     @Test
     void queueKeepsTheOrderOfAKey() {
-        add(new QueueCreated("queue", true, false, false));
+        add(new QueueCreated("queue", true, false, false, 1));
         write(1, "a");
         write(2, "a");
         settle(2, Action.ACKNOWLEDGE);
@@ -248,7 +248,7 @@ class ModelTest {
     @ParameterizedTest
     @ValueSource(ints = {QueueChecks.OVERTAKES_MAX, QueueChecks.OVERTAKES_MAX + 1})
     void healthyTenantWaitsForABoundedNumberOfDeliveries(int others) {
-        add(new QueueCreated("queue", false, true, false));
+        add(new QueueCreated("queue", false, true, false, 1));
         add(new Calm());
         write(0, "healthy");
         scan(0);

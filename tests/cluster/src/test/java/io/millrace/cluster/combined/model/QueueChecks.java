@@ -75,7 +75,7 @@ final class QueueChecks {
             List<Timed<Settled>> confirmed = attempts.stream()
                     .filter(attempt -> hasTakenEffect(attempt, entry, attempts, !deadLetters.isEmpty()))
                     .toList();
-            checkFinishedOnce(entry, confirmed, deadLetters);
+            checkFinishedOnce(entry, attempts, confirmed, deadLetters);
             boolean isDone = !deadLetters.isEmpty() || has(attempts, Action.ACKNOWLEDGE) || has(attempts, Action.DEFER);
             boolean mayHaveLostDeadLetter =
                     !attempts.isEmpty() && view.isRecoveredAfter(attempts.get(0).at());
@@ -86,6 +86,15 @@ final class QueueChecks {
             }
             if (queue.keyOrder()) {
                 checkKeyOrder(entry, attempts, confirmed, keyBusyUntil);
+            }
+        }
+        for (Timed<DeadLetter> timed : view.current(DeadLetter.class)) {
+            DeadLetter dead = timed.event();
+            if (dead.group().equals(queue.group())
+                    && dead.retries() < queue.retriesMax()
+                    && !view.isRecreatedAfter(dead.source().topic(), 0)
+                    && !has(byJob.getOrDefault(new Job(dead.source(), dead.id()), List.of()), Action.REJECT)) {
+                view.broken(Rule.LOSS, "neither rejected nor out of retries: " + dead);
             }
         }
         if (queue.fair()) {
@@ -120,11 +129,21 @@ final class QueueChecks {
                                 || other.delivery().since() > settled.delivery().since());
     }
 
-    private void checkFinishedOnce(Entry entry, List<Timed<Settled>> confirmed, Set<Long> deadLetters) {
-        List<Timed<Settled>> beforeLast = confirmed.subList(0, Math.max(0, confirmed.size() - 1));
+    private void checkFinishedOnce(
+            Entry entry, List<Timed<Settled>> attempts, List<Timed<Settled>> confirmed, Set<Long> deadLetters) {
+        // An unconfirmed delivery with a lower attempt may have waited in a consumer's buffer.
+        List<Timed<Settled>> repeated = confirmed.stream()
+                .filter(first -> attempts.stream()
+                        .anyMatch(second -> second.at() > Math.max(first.at(), view.startedAt)
+                                && (confirmed.contains(second)
+                                        || second.event().attempt()
+                                                > first.event().attempt())))
+                .toList();
         long moves = view.movesAfter(entry.writtenAt());
-        if (has(beforeLast, Action.ACKNOWLEDGE) || has(beforeLast, Action.REJECT)) {
-            view.broken(Rule.QUEUE_REPEAT, queue.group() + " has delivered " + entry + " again after it was finished");
+        if (has(repeated, Action.ACKNOWLEDGE) || has(repeated, Action.REJECT) || has(repeated, Action.DEFER)) {
+            view.broken(
+                    Rule.QUEUE_REPEAT,
+                    queue.group() + " has delivered " + entry + " again after it was finished or deferred");
         } else if (deadLetters.size() + (has(confirmed, Action.ACKNOWLEDGE) ? 1 : 0) > 1 + moves) {
             view.broken(
                     Rule.QUEUE_REPEAT,

@@ -30,8 +30,12 @@ public enum Rule {
     LAG,
     /** Topics and the cluster have the settings that were last set. */
     SETTINGS,
-    /** An operator's command succeeds if the brokers are available. */
-    OPERATION,
-    /** Brokers and clients do not crash, hang or report internal errors, and a connected majority accepts writes. */
+    /** A switch does not change the value of any setting of a topic. */
+    SETTINGS_KEPT,
+    /** A planned switch needs no object store. */
+    STORE_INDEPENDENCE,
+    /**
+     * Commands succeed, a connected majority accepts writes, and nothing crashes, hangs or reports an internal error.
+     */
     HEALTH
 }

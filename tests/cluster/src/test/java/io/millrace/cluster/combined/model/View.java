@@ -11,6 +11,8 @@ import io.millrace.cluster.combined.model.History.Timed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /** The history up to the end of one epoch, and the violations that the checks find in it. */
 final class View {
@@ -76,7 +78,10 @@ final class View {
                 .anyMatch(change -> change.at() > at && change.event().kind() == SwitchKind.RECOVER);
     }
 
-    /** Returns how often the clients have moved to another cluster since a time. Each move can repeat a broker's own writes. */
+    /**
+     * Returns how often the clients have moved to a standby, or to a restored or recovered cluster, since a time. Each
+     * move can repeat a broker's own writes.
+     */
     long movesAfter(long at) {
         return switches.stream()
                 .filter(change -> change.at() > at)
@@ -100,11 +105,15 @@ final class View {
         return Optional.empty();
     }
 
+    private Set<SwitchKind> switchKinds() {
+        return switches.stream().map(change -> change.event().kind()).collect(Collectors.toSet());
+    }
+
     void broken(Rule rule, String text) {
-        violations.add(new Violation(rule, false, text));
+        violations.add(new Violation(rule, false, switchKinds(), text));
     }
 
     void pending(Rule rule, String text) {
-        violations.add(new Violation(rule, true, text));
+        violations.add(new Violation(rule, true, switchKinds(), text));
     }
 }
