@@ -41,10 +41,18 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
     private static final String TOMBSTONE_MILLIS_DEFAULT = "86400000";
 
     /**
-     * Exported state, with the sample before it. {@code importer} takes whether the copies have all earlier records.
+     * A snapshot of the primary's groups, queues and other state.
+     *
+     * @param exportedMillis when the export began. The snapshot has all earlier changes, so its age counts from then.
+     * @param millis the full import needs all records from before this time
+     * @param before the end offsets that were read just before the export
+     * @param importer takes the ends of the copies, and whether they have all those records
      */
     private record State(
-            long millis, Sample before, BiFunction<Map<TopicPartition, Long>, Boolean, List<String>> importer) {}
+            long exportedMillis,
+            long millis,
+            Sample before,
+            BiFunction<Map<TopicPartition, Long>, Boolean, List<String>> importer) {}
 
     private record Observation(Sample sample, Map<TopicPartition, Long> starts) {}
 
@@ -256,24 +264,29 @@ final class StandbySession implements Mirror.Standby, AutoCloseable {
 
     /** The early import omits the scheduled messages that were delivered meanwhile, so their records are needed too. */
     private State afterEarlyImport(State state) {
-        return new State(nowMillis(), state.before(), state.importer());
+        return new State(state.exportedMillis(), nowMillis(), state.before(), state.importer());
     }
 
     private List<String> importState(State state, Map<TopicPartition, Long> ends) {
         List<String> problems = state.importer().apply(ends, true);
-        progress.onStateCopied(state.millis());
+        progress.onStateCopied(state.exportedMillis());
         return problems;
     }
 
     private State exportState() {
+        long exportedMillis = nowMillis();
         Sample before = progress.latest();
         StateCopier copier = stateCopier;
         if (copier == null) {
             var groups = mirror.exportGroups();
-            return new State(nowMillis(), before, (ends, complete) -> mirror.copyGroups(groups, ends, !complete));
+            return new State(
+                    exportedMillis,
+                    nowMillis(),
+                    before,
+                    (ends, complete) -> mirror.copyGroups(groups, ends, !complete));
         }
         var snapshot = copier.export();
-        return new State(nowMillis(), before, (ends, complete) -> {
+        return new State(exportedMillis, nowMillis(), before, (ends, complete) -> {
             var converted = ends.entrySet().stream()
                     .collect(Collectors.toMap(it -> Mirror.convert(it.getKey()), Map.Entry::getValue));
             return complete ? copier.importAll(snapshot, converted) : copier.importEarly(snapshot, converted);
