@@ -30,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Real brokers with small heaps, and many idempotent Kafka producers that each write once to every partition. */
 @Tag("slow")
+@Tag("long-5")
 class ProducerFloodTest {
     private static final String TOPIC = "events";
     private static final short VERSION = 9;

@@ -41,7 +41,7 @@ import picocli.CommandLine;
         sortOptions = false,
         description = {
             "Runs random combinations of features on real brokers, and checks them against a model.",
-            "See docs/combined-test.md. The exit code is 1 if a run fails."
+            "See docs/combined-test.md. The exit code is 1 if a run fails, and 2 for bad input."
         })
 final class CombinedMain implements Callable<Integer> {
     private static final int EXAMPLES_PER_RULE = 3;
@@ -118,7 +118,19 @@ final class CombinedMain implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() {
+        try {
+            return runOrCheck();
+        } catch (IllegalArgumentException | IOException e) {
+            System.err.println("chaos: " + (e instanceof IOException ? e : e.getMessage()));
+            return 2;
+        }
+    }
+
+    private int runOrCheck() throws IOException {
+        if (seconds < 10 || (dryRun && seeds.isEmpty())) {
+            throw new IllegalArgumentException("--seconds must be at least 10, and --dry-run needs --seed");
+        }
         Files.createDirectories(root);
         if (dryRun) {
             seeds.forEach(seed -> System.out.println(
@@ -129,6 +141,7 @@ final class CombinedMain implements Callable<Integer> {
             runSeeds();
         }
         for (Path file : histories) {
+            System.out.println("== " + file);
             System.out.print(judge(History.load(file)));
         }
         Path missing = Files.write(
@@ -150,7 +163,11 @@ final class CombinedMain implements Callable<Integer> {
         if (!SeaweedServer.isInstalled()) {
             leaveOut(Feature.STORE_OUTAGE, "SeaweedFS ('weed') is not on the PATH");
         }
-        LoopDisk.whyUnavailable(root).ifPresent(reason -> leaveOut(Feature.DISK_FAULTS, reason));
+        if (!without.contains(Feature.DISK_FAULTS)) {
+            Path probe = Files.createTempDirectory(root, "probe-");
+            LoopDisk.whyUnavailable(probe).ifPresent(reason -> leaveOut(Feature.DISK_FAULTS, reason));
+            ChaosMain.delete(probe);
+        }
         long endNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(minutes);
         for (long seed : seeds) {
             run(seed);
@@ -211,7 +228,10 @@ final class CombinedMain implements Callable<Integer> {
 
     /** Checks one history, remembers the result, and returns the report. */
     private String judge(List<Timed<Event>> history) {
-        Started started = History.select(history, Started.class).get(0).event();
+        Started started = History.select(history, Started.class).stream()
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException("the history lacks the event Started"))
+                .event();
         Plan plan = new Plan(
                 started.seed(),
                 started.features().stream().map(Feature::valueOf).collect(Collectors.toSet()));

@@ -16,6 +16,7 @@ import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.Origin;
 import io.millrace.cluster.combined.model.Event.QueueCreated;
 import io.millrace.cluster.combined.model.Event.Subscribed;
+import io.millrace.cluster.combined.model.Event.TrimConfirmed;
 import io.millrace.cluster.combined.model.Event.Trimmed;
 import io.millrace.cluster.combined.model.History;
 import io.millrace.cluster.combined.model.Position;
@@ -262,6 +263,7 @@ final class Operator {
                 }
                 history.add(new Trimmed(new Position(topic, partition.partition(), before)));
                 admin.deleteRecords(topic, partition.partition(), before);
+                history.add(new TrimConfirmed(new Position(topic, partition.partition(), before)));
             }
             case REASSIGN -> {
                 if (!hasSpareBroker) {
@@ -283,6 +285,7 @@ final class Operator {
             }
             default -> throw new IllegalArgumentException(operation + " is not an operation");
         }
+        history.add(new Note(operation + " has succeeded"));
         workload.exercised(operation);
     }
 

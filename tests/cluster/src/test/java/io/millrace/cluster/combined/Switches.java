@@ -148,6 +148,7 @@ final class Switches {
     private Switched promote(Clients clients) throws Exception {
         awaitCopied();
         Site standby = other.orElseThrow();
+        long startedAt = history.now();
         boolean isPromoted = false;
         if (plan.has(Feature.STORE_OUTAGE) && random.nextBoolean()) {
             sites.faults.store().begin(Fault.Kind.STORE_DOWN);
@@ -161,19 +162,20 @@ final class Switches {
         if (!isPromoted) {
             standby.run("standby promote", TIMEOUT);
         }
-        return finishPromotion(clients);
+        return finishPromotion(clients, startedAt);
     }
 
-    private Switched finishPromotion(Clients clients) throws InterruptedException {
+    private Switched finishPromotion(Clients clients, long startedAt) throws InterruptedException {
         clients.close();
         swapRoles();
-        return new Switched(SwitchKind.PROMOTE, history.now(), "");
+        return new Switched(SwitchKind.PROMOTE, startedAt, "");
     }
 
     /** Kills a promotion once the primary is read-only, and undoes it. If it is too late for that, completes it. */
     private Switched resume(Clients clients) throws Exception {
         awaitCopied();
         Site standby = other.orElseThrow();
+        long startedAt = history.now();
         Process promotion =
                 standby.brokers.spawn(sites.directory.resolve("killed-promotion.log"), "standby", "promote", TIMEOUT);
         Await.until(
@@ -183,7 +185,7 @@ final class Switches {
         promotion.destroyForcibly().waitFor();
         if (sites.primary().tryRun("standby resume", TIMEOUT).exitCode() != 0) {
             standby.run("standby promote", TIMEOUT);
-            return finishPromotion(clients);
+            return finishPromotion(clients, startedAt);
         }
         clients.close();
         stopCopier();

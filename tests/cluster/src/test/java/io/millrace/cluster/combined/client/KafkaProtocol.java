@@ -11,6 +11,7 @@ import io.millrace.cluster.combined.plan.Feature;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -27,6 +28,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.common.errors.UnknownServerException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.jspecify.annotations.Nullable;
@@ -170,7 +172,9 @@ record KafkaProtocol(String bootstrap) implements Protocol {
                 consumer.commitSync().forEach((partition, error) -> {
                     var confirmation = confirmations.getOrDefault(
                             new TopicPartition(partition.topic(), partition.partition()), new CompletableFuture<>());
-                    error.ifPresentOrElse(confirmation::completeExceptionally, () -> confirmation.complete(true));
+                    error.ifPresentOrElse(
+                            failure -> confirmation.completeExceptionally(explain(failure)),
+                            () -> confirmation.complete(true));
                 });
                 confirmations.clear();
             }
@@ -180,6 +184,11 @@ record KafkaProtocol(String bootstrap) implements Protocol {
                 consumer.close(CLOSE_TIMEOUT);
             }
         };
+    }
+
+    /** Kafka's share consumer reports a lost connection as an unknown error of the server. */
+    private static Exception explain(Exception failure) {
+        return failure instanceof UnknownServerException ? new IOException("the connection may be lost") : failure;
     }
 
     private static AcknowledgeType typeOf(Action action) {

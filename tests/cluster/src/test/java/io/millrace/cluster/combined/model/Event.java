@@ -116,6 +116,8 @@ public sealed interface Event {
     /** An attempt to delete the records before a position. */
     record Trimmed(Position before) implements Event {}
 
+    record TrimConfirmed(Position before) implements Event {}
+
     /** What the brokers report about a group, a queue or a route, in offsets. */
     record Lag(String reader, long lag, long lost) implements Event {}
 

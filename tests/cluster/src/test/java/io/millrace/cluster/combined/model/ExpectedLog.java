@@ -132,7 +132,7 @@ final class ExpectedLog {
                 || (write.content().tombstone() && settings.hasOutlived(write, topic, "delete.retention.ms", at));
     }
 
-    private boolean isCompacted(String topic) {
+    boolean isCompacted(String topic) {
         return settings.hasEverHad(topic, "cleanup.policy", "compact");
     }
 }

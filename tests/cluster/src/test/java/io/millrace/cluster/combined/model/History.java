@@ -68,7 +68,11 @@ public final class History {
             if (type == null) {
                 throw new IOException("Line " + (loaded.size() + 1) + " of " + file + " is not an event");
             }
-            loaded.add(new Timed<>(Long.parseLong(fields[0]), (Event) JSON.readValue(fields[2], type)));
+            try {
+                loaded.add(new Timed<>(Long.parseLong(fields[0]), (Event) JSON.readValue(fields[2], type)));
+            } catch (IOException | NumberFormatException e) {
+                throw new IOException("Line " + (loaded.size() + 1) + " of " + file + " is malformed", e);
+            }
         }
         return loaded;
     }

@@ -37,6 +37,9 @@ public final class Model {
         History.select(history, Finished.class)
                 .forEach(finished -> violations.addAll(
                         checkLastEpoch(history.subList(0, finished.event().events()))));
+        if (History.select(history, Finished.class).isEmpty()) {
+            violations.add(new Violation(Rule.HEALTH, false, Set.of(), "the history ends before the run has finished"));
+        }
         return List.copyOf(violations);
     }
 
@@ -49,17 +52,17 @@ public final class Model {
         log.settings.check();
         new WriteChecks(view, log).run();
         new ReaderChecks(view, log).run();
-        Map<String, Long> allowedLags = new HashMap<>();
+        Map<String, QueueChecks> queues = new HashMap<>();
         for (Timed<QueueCreated> queue : view.all(QueueCreated.class)) {
             QueueChecks checks = new QueueChecks(view, log, queue.event());
             checks.run();
-            allowedLags.put(queue.event().group(), checks.deferredJobs());
+            queues.put(queue.event().group(), checks);
         }
-        checkLags(view, log, allowedLags);
+        checkLags(view, log, queues);
         return view.violations;
     }
 
-    private static void checkLags(View view, ExpectedLog log, Map<String, Long> allowedLags) {
+    private static void checkLags(View view, ExpectedLog log, Map<String, QueueChecks> queues) {
         Map<String, Lag> last = new TreeMap<>();
         view.current(Lag.class).forEach(timed -> last.put(timed.event().reader(), timed.event()));
         boolean mayLose = view.isRecoveredAfter(0)
@@ -67,13 +70,18 @@ public final class Model {
                 || log.entries.values().stream().anyMatch(entry -> log.mayBeRemoved(entry, view.endedAt));
         long lostMax = mayLose ? (long) OFFSETS_PER_WRITE_MAX * log.writes.size() : 0;
         last.forEach((reader, lag) -> {
-            if (lag.lag() > allowedLags.getOrDefault(reader, 0L)) {
+            QueueChecks queue = queues.get(reader);
+            if (lag.lag() > (queue == null ? 0 : queue.deferredJobs())) {
                 view.pending(Rule.LAG, reader + " has a lag of " + lag.lag());
+            } else if (queue != null && lag.lost() < queue.missedJobs()) {
+                view.pending(
+                        Rule.LAG, reader + " has missed " + queue.missedJobs() + " jobs, but reports " + lag.lost());
             }
             if (lag.lost() > lostMax) {
                 view.broken(
                         Rule.LAG,
-                        reader + " reports " + lag.lost() + " lost offsets, but at most " + lostMax + " were removed");
+                        reader + " reports " + lag.lost() + " lost offsets, but at most " + lostMax
+                                + " can have been removed");
             }
         });
     }

@@ -25,6 +25,7 @@ import io.millrace.cluster.combined.model.Event.Settled;
 import io.millrace.cluster.combined.model.Event.Subscribed;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
 import io.millrace.cluster.combined.model.Event.Switched;
+import io.millrace.cluster.combined.model.Event.TrimConfirmed;
 import io.millrace.cluster.combined.model.Event.Trimmed;
 import io.millrace.cluster.combined.model.Event.Write;
 import io.millrace.cluster.combined.model.Event.WriteKind;
@@ -106,6 +107,36 @@ class ModelTest {
         assertBroken();
         scan();
         assertBroken(Rule.LOSS);
+    }
+
+    @Test
+    void confirmedTrimHolds() {
+        write(1, "a");
+        add(new Trimmed(at(2)));
+        scan(1);
+        assertBroken();
+        add(new TrimConfirmed(at(2)));
+        scan(1);
+        assertBroken(Rule.VISIBILITY);
+    }
+
+    @Test
+    void queueCountsTheJobsThatItHasLost() {
+        add(new QueueCreated("queue", false, false, false, 1));
+        write(1, "a");
+        settle(1, Action.ACKNOWLEDGE);
+        write(2, "a");
+        add(new Trimmed(at(3)));
+        add(new Lag("queue", 0, 0));
+        assertBroken(Rule.LAG);
+        add(new Lag("queue", 0, 1));
+        assertBroken();
+    }
+
+    @Test
+    void historyThatEndsEarlyDoesNotPass() {
+        write(1, "a");
+        assertThat(Model.check(history)).extracting(Violation::rule).containsExactly(Rule.HEALTH);
     }
 
     @Test

@@ -13,6 +13,7 @@ import io.millrace.cluster.combined.model.Event.Write;
 import io.millrace.cluster.combined.model.ExpectedLog.Entry;
 import io.millrace.cluster.combined.model.History.Timed;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -109,6 +110,28 @@ final class QueueChecks {
                 .count();
     }
 
+    /**
+     * Counts the jobs that the group never got, after its first job of their partition. It must report them as lost.
+     */
+    long missedJobs() {
+        Set<Position> started = new HashSet<>();
+        Set<Position> dead =
+                deadLetterOffsets.keySet().stream().map(Job::position).collect(Collectors.toSet());
+        long missed = 0;
+        for (Entry entry : log.entries.values()) {
+            Position position = entry.position();
+            if (byJob.containsKey(new Job(position, entry.write().id()))) {
+                started.add(position.start());
+            } else if (started.contains(position.start())
+                    && entry.writtenAt() > view.startedAt
+                    && !dead.contains(position)
+                    && !log.isCompacted(position.topic())) {
+                missed++;
+            }
+        }
+        return missed;
+    }
+
     private static boolean has(List<Timed<Settled>> attempts, Action action) {
         return attempts.stream().anyMatch(timed -> timed.event().action() == action);
     }
@@ -164,7 +187,8 @@ final class QueueChecks {
             if (attempt.event().delivery().since() < busyUntil) {
                 view.broken(
                         Rule.QUEUE_ORDER,
-                        queue.group() + " has delivered " + entry + " before an earlier job of its key was finished");
+                        queue.group() + " has delivered " + entry + " before an earlier job of the key "
+                                + entry.key().key() + " was finished");
             }
             if (confirmed.contains(attempt)) {
                 keyBusyUntil.merge(entry.key(), attempt.at(), Math::max);

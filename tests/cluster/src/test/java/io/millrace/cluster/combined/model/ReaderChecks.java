@@ -4,6 +4,8 @@ import io.millrace.cluster.combined.model.Event.Committed;
 import io.millrace.cluster.combined.model.Event.Read;
 import io.millrace.cluster.combined.model.Event.Scanned;
 import io.millrace.cluster.combined.model.Event.Subscribed;
+import io.millrace.cluster.combined.model.Event.SwitchKind;
+import io.millrace.cluster.combined.model.Event.TrimConfirmed;
 import io.millrace.cluster.combined.model.ExpectedLog.Entry;
 import io.millrace.cluster.combined.model.History.Timed;
 import java.util.Collections;
@@ -59,7 +61,25 @@ final class ReaderChecks {
         }
     }
 
-    private void checkScan(Scanned scan, long at, Set<Position> seen) {
+    /** Only the complete scans count, because they read from the leaders of a healthy cluster. */
+    private void checkTrimsHold(Scanned scan, NavigableSet<Position> seen) {
+        for (Timed<TrimConfirmed> trim : view.all(TrimConfirmed.class)) {
+            Position before = trim.event().before();
+            boolean mayBeUndone = view.isFollowedBy(SwitchKind.FAILOVER, trim.at())
+                    || view.isRecoveredAfter(trim.at())
+                    || view.isRecreatedAfter(before.topic(), trim.at());
+            if (trim.at() < scan.since()
+                    && !mayBeUndone
+                    && !seen.subSet(before.start(), before).isEmpty()) {
+                view.broken(Rule.VISIBILITY, scan.reader() + " got " + seen.first() + " after a trim to " + before);
+            }
+        }
+    }
+
+    private void checkScan(Scanned scan, long at, NavigableSet<Position> seen) {
+        if (scan.end().offset() == Long.MAX_VALUE) {
+            checkTrimsHold(scan, seen);
+        }
         for (Entry entry : log.entries.subMap(scan.end().start(), scan.end()).values()) {
             boolean mayBeNewer = scan.end().offset() == Long.MAX_VALUE && entry.knownAt() > scan.since();
             if (seen.contains(entry.position()) || mayBeNewer) {

@@ -48,7 +48,10 @@ final class View {
     }
 
     private boolean hasSurvived(Timed<Event> timed) {
-        return undoneBy(timed.at()).isEmpty()
+        // A promotion loses only the commits of groups, which the read-only old primary still accepts.
+        return undoneBy(timed.at())
+                        .filter(kind -> kind != SwitchKind.PROMOTE || timed.event() instanceof Committed)
+                        .isEmpty()
                 && positionOf(timed.event())
                         .filter(position -> isRecreatedAfter(position.topic(), timed.at()))
                         .isEmpty();
@@ -74,8 +77,12 @@ final class View {
     }
 
     boolean isRecoveredAfter(long at) {
+        return isFollowedBy(SwitchKind.RECOVER, at);
+    }
+
+    boolean isFollowedBy(SwitchKind kind, long at) {
         return switches.stream()
-                .anyMatch(change -> change.at() > at && change.event().kind() == SwitchKind.RECOVER);
+                .anyMatch(change -> change.at() > at && change.event().kind() == kind);
     }
 
     /**

@@ -27,6 +27,9 @@ public record Plan(long seed, Set<Feature> features) {
                 addWithRequirements(feature, features);
             }
         }
+        without.stream().filter(features::contains).findAny().ifPresent(needed -> {
+            throw new IllegalArgumentException("cannot remove " + needed + ", because --with needs it");
+        });
         return new Plan(seed, features);
     }
 
