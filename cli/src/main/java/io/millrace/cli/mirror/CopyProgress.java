@@ -53,6 +53,7 @@ final class CopyProgress {
     private Sample latest;
     private Sample reached;
     private boolean caughtUp;
+    private boolean hasCopiedState;
     private long stateMillis;
 
     CopyProgress(long nowMillis) {
@@ -111,6 +112,7 @@ final class CopyProgress {
 
     synchronized void onStateCopied(long exportedMillis) {
         stateMillis = exportedMillis;
+        hasCopiedState = true;
     }
 
     /** Replaces the problems of one activity, and returns those that are new. */
@@ -135,7 +137,7 @@ final class CopyProgress {
                 roleVersion,
                 partitions.stream().mapToLong(CopierReport.PartitionLag::lag).sum(),
                 nowMillis - reached.millis(),
-                caughtUp,
+                caughtUp && hasCopiedState,
                 nowMillis - latest.millis(),
                 nowMillis - stateMillis,
                 partitions,

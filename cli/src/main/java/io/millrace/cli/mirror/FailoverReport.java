@@ -49,7 +49,7 @@ final class FailoverReport {
                 report.caughtUp()
                         ? "Records and transactions of the last " + seconds(report.lagMillis())
                                 + " may be missing or incomplete. Older ones were copied."
-                        : "The copier had not caught up, so records of any age may be "
+                        : "The copier had not caught up, so groups, queues, routes and records of any age may be "
                                 + "missing, and transactions may be incomplete.");
         lines.add("The old primary last responded " + seconds(report.contactAgeMillis())
                 + " ago. The lines above do not include its later writes.");

@@ -73,7 +73,9 @@ public final class StatusCommand extends ClientCommand {
         String age = report.caughtUp() ? seconds(report.lagMillis()) : "not caught up yet";
         facts.row("Lag:", Text.records(report.lagRecords()) + " at the last contact, " + age)
                 .row("Last contact:", seconds(report.contactAgeMillis()) + " ago")
-                .row("Copied state:", seconds(report.stateAgeMillis()) + " old");
+                .row(
+                        "Copied state:",
+                        report.caughtUp() ? seconds(report.stateAgeMillis()) + " old" : "not complete yet");
         var worst = report.partitions().stream()
                 .filter(it -> it.lag() > 0)
                 .limit(PARTITIONS_SHOWN)

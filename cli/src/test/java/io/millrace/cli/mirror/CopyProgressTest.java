@@ -54,6 +54,7 @@ class CopyProgressTest {
         progress.add(sample(2_000, "id", ends(3, 3)), ends(3, 3));
         progress.add(sample(3_000, "id", ends(6, 6)), ends(3, 3));
         progress.onCopied(ends(6, 3), Set.of(FIRST, SECOND));
+        progress.onStateCopied(500);
 
         assertThat(FailoverReport.format(
                         Map.of(Mirror.convert(FIRST), 6L, Mirror.convert(SECOND), 3L),
@@ -62,6 +63,15 @@ class CopyProgressTest {
                         "ends at offset 6; transactions at offsets 3 to 5 may be incomplete\n",
                         "ends at offset 3; offsets 3 to 5 are missing\n",
                         "last 7 s");
+    }
+
+    @Test
+    void standbyHasNotCaughtUpBeforeItsStateIsCopied() {
+        progress.add(sample(1_000, "id", ends(1, 1)), ends(1, 1));
+        assertThat(progress.report(1, 2_000).caughtUp()).isFalse();
+
+        progress.onStateCopied(500);
+        assertThat(progress.report(1, 2_000).caughtUp()).isTrue();
     }
 
     @Test

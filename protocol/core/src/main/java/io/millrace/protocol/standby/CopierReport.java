@@ -8,8 +8,9 @@ import java.util.List;
  *
  * @param roleVersion the version of the role that the copier holds
  * @param lagRecords the offsets that were not copied at the last contact
- * @param lagMillis every older record has been copied; until {@code caughtUp}, the time since the copier started
- * @param caughtUp whether the copier has reached the end of all partitions since it started
+ * @param lagMillis every older record has been copied; this holds only if {@code caughtUp}
+ * @param caughtUp whether the copier has reached the end of all partitions and has copied all other state, since it
+ *     started
  * @param contactAgeMillis the time since the primary last responded
  * @param stateAgeMillis the age of the copied positions and other state, or the time since the copier started
  * @param partitions those that lag or have transactions, with the largest lag first; cut to {@value #PARTITIONS_MAX}
