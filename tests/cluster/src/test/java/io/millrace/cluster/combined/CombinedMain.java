@@ -220,10 +220,12 @@ final class CombinedMain implements Callable<Integer> {
         return features.stream().map(feature -> " " + name + " " + feature).collect(Collectors.joining());
     }
 
-    private Optional<KnownDefect> knownDefect(Violation violation, Plan plan) {
+    private Optional<String> knownDefect(Violation violation, Plan plan) {
         return KnownDefect.ALL.stream()
                 .filter(defect -> !noSkip && defect.explains(violation, plan))
-                .findFirst();
+                .map(KnownDefect::description)
+                .distinct()
+                .reduce((one, other) -> one + ", or " + other);
     }
 
     /** Checks one history, remembers the result, and returns the report. */
@@ -253,12 +255,11 @@ final class CombinedMain implements Callable<Integer> {
                         LinkedHashMap::new,
                         Collectors.toList()))
                 .values()) {
-            Optional<KnownDefect> known = knownDefect(violations.get(0), plan);
+            Optional<String> known = knownDefect(violations.get(0), plan);
             passed &= known.isPresent();
             lines.add((known.isPresent() ? "SKIPPED " : "BROKEN ")
                     + violations.get(0).rule() + ", " + violations.size() + " times"
-                    + known.map(defect -> "; known defect: " + defect.description())
-                            .orElse(""));
+                    + known.map(defect -> "; known defect: " + defect).orElse(""));
             violations.stream()
                     .limit(known.isPresent() ? 1 : EXAMPLES_PER_RULE)
                     .forEach(violation -> lines.add("    " + violation.text()));

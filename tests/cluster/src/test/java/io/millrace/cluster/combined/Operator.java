@@ -33,7 +33,7 @@ import java.util.Random;
 import java.util.TreeMap;
 
 /**
- * The person who sets up the topics and changes them under load. A change of settings is repeated until it is
+ * The setup of the topics, and their changes under load. A change of settings is repeated until it is
  * confirmed.
  */
 final class Operator {

@@ -46,7 +46,7 @@ public final class Workload {
     private static final int SHARED_KEYS = 12;
     private static final int IDLE_AFTER_WRITES = 60;
 
-    /** Timestamps lie this far in the past, which tells them apart from the broker's. */
+    /** Timestamps lie this far in the past, which distinguishes them from the broker's. */
     private static final long TIMESTAMP_AGE_MILLIS = 2_000;
 
     /** What a queue consumer does with a record. */

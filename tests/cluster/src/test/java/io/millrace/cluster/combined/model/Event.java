@@ -144,6 +144,6 @@ public sealed interface Event {
     /** A feature or a mechanism has taken effect. */
     record Exercised(String name) implements Event {}
 
-    /** Context for the person who reads the history. */
+    /** Context for an investigation. The model ignores it. */
     record Note(String text) implements Event {}
 }

@@ -33,7 +33,7 @@ final class QueueChecks {
     /** With fairness alone, each of the other tenants gets a turn for each healthy job. */
     private static final int OTHER_TENANTS = 10;
 
-    /** A record of the queue. The id tells apart the records that have had the same offset in different epochs. */
+    /** A record of the queue. The id distinguishes the records that have had the same offset in different epochs. */
     private record Job(Position position, long id) {}
 
     private final View view;
