@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, fast, rotation, slow, quickstart, java, secure, ecosystem, chaos]
+        stage: [lint, fast, rotation, slow, quickstart, java, secure, ecosystem, combined, chaos]
     uses: ./.github/workflows/run.yml
     with:
       name: ${{ matrix.stage }}

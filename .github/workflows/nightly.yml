@@ -20,11 +20,11 @@ jobs:
           - name: ecosystem
             command: ROTATION=1/1 .ci/run ecosystem
           - name: chaos
-            command: bin/chaos --secure --seconds 1200 --rate 100 --consumers 3 --kafka --transactions --queues
-          - name: chaos-tiered
+            command: bin/chaos --secure --seconds 1200 --rate 100 --consumers 3 --kafka --max-gap 60
+          - name: combined
             command: >-
               micromamba create -q -y -p /opt/seaweedfs -c conda-forge seaweedfs && PATH=$PATH:/opt/seaweedfs/bin
-              bin/chaos --seconds 1200 --rate 100 --consumers 3 --kafka --transactions --queues --tiered
+              bin/chaos --combined --minutes 40
           - name: chaos-disks
             command: bin/chaos --disks --secure --kafka --rate 100 --minutes 20 --max-gap 20
             options: --privileged

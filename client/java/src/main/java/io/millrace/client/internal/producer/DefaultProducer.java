@@ -284,8 +284,8 @@ public final class DefaultProducer implements Producer {
         Thread current = Thread.currentThread();
         if (allAccumulators().anyMatch(accumulator -> accumulator.isCallbackThread(current))) {
             var misuse = new IllegalStateException(
-                    "A send callback can wait only for the futures that its own sends have returned. Waiting for other results of "
-                            + "its producer would deadlock. Wait on another thread");
+                    "A send callback can wait only for the futures that its own sends have returned. Waiting for "
+                            + "other results of its producer would deadlock. Wait on another thread");
             failures.warn("A send callback has failed", misuse); // A stage of a future would swallow the exception.
             throw misuse;
         }
