@@ -9,6 +9,7 @@ import io.millrace.raft.sim.model.HashingStateMachine;
 import io.millrace.raft.sim.model.ObservableStateMachine;
 import io.millrace.raft.sim.model.Property;
 import io.millrace.raft.sim.model.Scenario;
+import io.millrace.raft.sim.model.SimulationFailure;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -83,6 +84,29 @@ public final class SimulatedCluster {
      * require progress from a majority alone.
      */
     public void heal() {
+        try {
+            requireRecovery();
+        } catch (SimulationFailure failure) {
+            if (failure.property() != Property.LIVENESS || !hasLostOneOfTwoVoters()) {
+                throw failure;
+            }
+        }
+    }
+
+    /**
+     * A reassignment can shrink a group to two voters before its leader has noticed that one has lost its disk. No
+     * protocol can recover from that, because the other voter is not a majority.
+     */
+    private boolean hasLostOneOfTwoVoters() {
+        return !world.target().isEmpty()
+                && world.checks
+                        .possibleConfigurations()
+                        .anyMatch(it -> it.voters().size() == 2
+                                && !it.voters().stream()
+                                        .allMatch(node -> member(node).isHealthy()));
+    }
+
+    private void requireRecovery() {
         withFailureReport(() -> {
             clients.stop();
             chaos.stop();

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * and each group must finally reach its target members.
  */
 class ReassignmentSimulationTest {
-    private static final long SEEDS = Long.getLong("sim.reassignment.seeds", 75);
+    private static final long SEEDS = Long.getLong("sim.reassignment.seeds", 80);
     private static final long EVENTS = 6_000;
     private static final int THREADS = 2;
 

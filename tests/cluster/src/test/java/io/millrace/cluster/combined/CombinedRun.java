@@ -165,9 +165,9 @@ final class CombinedRun implements AutoCloseable {
         }
     }
 
-    /** The broker that responds may not have the last change yet, so a mismatch gets a few more attempts. */
+    /** The broker that responds may not have the last change yet, so a mismatch counts only after the timeout. */
     private void describeTopics(Predicate<Violation> isSkipped) throws InterruptedException {
-        for (int attempt = 0; attempt < 5; attempt++) {
+        for (long start = System.nanoTime(); System.nanoTime() - start < Await.TIMEOUT.toNanos(); ) {
             Await.untilAsserted(inspector::describeTopics);
             if (Model.checkLastEpoch(workload.history.events()).stream()
                     .filter(violation -> violation.rule() == Rule.SETTINGS)
