@@ -36,6 +36,7 @@
     <module>broker/kafka-messages</module>
     <module>broker/server</module>
     <module>client/java</module>
+    <module>client/copy</module>
     <module>cli</module>
     <module>testkit/embedded-broker</module>
     <module>testkit</module>
@@ -261,6 +262,11 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-copy</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

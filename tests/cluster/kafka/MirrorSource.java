@@ -1,6 +1,8 @@
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -11,6 +13,7 @@ import org.apache.kafka.common.acl.AccessControlEntry;
 import org.apache.kafka.common.acl.AclBinding;
 import org.apache.kafka.common.acl.AclOperation;
 import org.apache.kafka.common.acl.AclPermissionType;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.resource.PatternType;
 import org.apache.kafka.common.resource.ResourcePattern;
 import org.apache.kafka.common.resource.ResourceType;
@@ -37,6 +40,7 @@ public final class MirrorSource {
                     rule(AclPermissionType.DENY, "User:bob", "10.0.0.0/8"),
                     rule(AclPermissionType.DENY, "User:carol", "*"))).all().get();
             producer.initTransactions();
+            createQueue(admin, producer);
             for (int round = 0; System.in.available() == 0; round++) {
                 boolean aborts = round % 3 == 2;
                 producer.beginTransaction();
@@ -61,6 +65,22 @@ public final class MirrorSource {
                 }
             }
         }
+    }
+
+    /** Leaves a share group with 20 finished jobs, 100 waiting ones and a setting. */
+    private static void createQueue(Admin admin, KafkaProducer<String, String> producer) throws Exception {
+        var jobs = new TopicPartition("mirrored-jobs", 0);
+        admin.createTopics(List.of(new NewTopic(jobs.topic(), 1, (short) 1))).all().get();
+        producer.beginTransaction();
+        for (int i = 0; i < 120; i++) {
+            producer.send(new ProducerRecord<>(jobs.topic(), "job-" + i));
+        }
+        producer.commitTransaction();
+        var group = new ConfigResource(ConfigResource.Type.GROUP, "mirrored-workers");
+        var lock = new ConfigEntry("share.record.lock.duration.ms", "43210");
+        var change = new AlterConfigOp(lock, AlterConfigOp.OpType.SET);
+        admin.incrementalAlterConfigs(Map.of(group, List.of(change))).all().get();
+        admin.alterShareGroupOffsets(group.name(), Map.of(jobs, 20L)).all().get();
     }
 
     private static AclBinding rule(AclPermissionType permission, String principal, String host) {

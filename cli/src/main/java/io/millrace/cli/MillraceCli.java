@@ -14,7 +14,6 @@ import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.backup.BackupCommands;
 import io.millrace.cli.demo.DemoCommand;
 import io.millrace.cli.mirror.MirrorCommand;
-import io.millrace.cli.mirror.StandbyCommands;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.DeadLetterCommands;
@@ -27,11 +26,14 @@ import io.millrace.cli.security.QuotaCommands;
 import io.millrace.cli.security.SecurityCommands;
 import io.millrace.cli.security.UserCommands;
 import io.millrace.cli.security.WhoAmICommand;
+import io.millrace.cli.standby.StandbyCommands;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ErrorFormatter;
 import io.millrace.cli.support.ExitStatus;
+import io.millrace.cli.support.Text;
 import io.millrace.client.common.MillraceException;
+import io.millrace.copy.CopyException;
 import io.millrace.protocol.Version;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
@@ -211,6 +213,10 @@ public final class MillraceCli implements Runnable {
         if (thrown instanceof MillraceException failure) {
             console.err().println("millrace: " + ErrorFormatter.describe(failure));
             return ExitStatus.FAILED;
+        }
+        if (thrown instanceof CopyException failure) {
+            console.err().println("millrace: " + Text.printable(String.valueOf(failure.getMessage())));
+            return failure instanceof CopyException.InvalidOptions ? ExitStatus.USAGE : ExitStatus.FAILED;
         }
         if (thrown instanceof CliException failure) {
             if (failure.isQuiet()) {

@@ -120,6 +120,10 @@ final class ControllerDecisions {
             QuorumPlanner planner = quorumPlanner(metadata, live);
             return set.voter() ? planner.add(set.brokerId()) : planner.remove(set.brokerId());
         }
+        if (request instanceof ControllerCommand.SetOffsetGaps set) {
+            return new Submit(new MetadataCommand.SetOffsetGaps(
+                    metadata.controllerEpoch(), set.name(), set.topicId(), set.gaps()));
+        }
         if (request instanceof ControllerCommand.ChangeRole change) {
             return new Submit(new MetadataCommand.ChangeRole(metadata.controllerEpoch(), change.role()));
         }

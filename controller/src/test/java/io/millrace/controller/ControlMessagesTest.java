@@ -33,6 +33,7 @@ import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -128,6 +129,8 @@ class ControlMessagesTest {
                 new ControllerCommand.UnregisterBroker(2, 5_000, REPLY_TO),
                 new ControllerCommand.UpgradeFeatures(2, 5_000, REPLY_TO),
                 new ControllerCommand.ChangeRole(ClusterRole.INITIAL, 5_000, REPLY_TO),
+                new ControllerCommand.SetOffsetGaps(
+                        "orders", 7, new TreeMap<>(Map.of(0, OffsetGaps.NONE.endingWith(10, 1_010))), 5_000, REPLY_TO),
                 new ControllerCommand.SetVoter(2, true, 5_000, REPLY_TO),
                 TestCommands.alterBrokerSettings(OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, REPLY_TO),
                 TestCommands.alterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, REPLY_TO),

@@ -325,7 +325,9 @@ public record Apis(
                         queues.backups(),
                         routes,
                         scheduler,
-                        security),
+                        security,
+                        backend.transactions().as(Owner.NONE),
+                        live),
                 new TraceApi(shares, backend.groups(), inspection),
                 new TransactionApi(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),

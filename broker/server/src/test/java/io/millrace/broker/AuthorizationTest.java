@@ -119,6 +119,9 @@ class AuthorizationTest {
                                     .encode()
                                     .replace("$", "\\u0024") + "']}"),
             entry("ReadState", "{'kind':'ROUTE'}"),
+            entry("TakeCheckpoint", "{'omitLogs':true,'omitItems':true}"),
+            entry("ImportOffsetGaps", "{'topic':'__internal'}"),
+            entry("ImportGroupTimeouts", "{'group':'$G'}"),
             entry("RegisterSchema", SCHEMA),
             entry("LookUpSchema", SCHEMA),
             entry("CheckSchema", SCHEMA),
@@ -165,6 +168,7 @@ class AuthorizationTest {
             entry("UnregisterBroker", "UNKNOWN_BROKER"),
             entry("SkipStalledWrite", "INVALID_REQUEST"),
             entry("WriteState", "INVALID_REQUEST"),
+            entry("ImportOffsetGaps", "INVALID_REQUEST"),
             entry("RedriveDeadLetter", "INVALID_REQUEST"),
             entry("RemoveVoter", "UNKNOWN_BROKER"),
             entry("ChangeRole", "ROLE_CHANGED"),

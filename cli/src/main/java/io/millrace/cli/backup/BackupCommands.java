@@ -1,9 +1,5 @@
 package io.millrace.cli.backup;
 
-import io.millrace.cli.backup.Manifest.Chunk;
-import io.millrace.cli.backup.Manifest.RestorePoint;
-import io.millrace.cli.backup.Manifest.SavedLog;
-import io.millrace.cli.backup.Manifest.SavedTopic;
 import io.millrace.cli.security.QuotaCommands;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
@@ -12,6 +8,18 @@ import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
+import io.millrace.copy.CopyException;
+import io.millrace.copy.backup.BackupDirectory;
+import io.millrace.copy.backup.BackupRun;
+import io.millrace.copy.backup.Manifest;
+import io.millrace.copy.backup.Manifest.Chunk;
+import io.millrace.copy.backup.Manifest.RestorePoint;
+import io.millrace.copy.backup.Manifest.SavedLog;
+import io.millrace.copy.backup.Manifest.SavedTopic;
+import io.millrace.copy.backup.PrunePlan;
+import io.millrace.copy.backup.RestoreJournal;
+import io.millrace.copy.backup.RestoreRun;
+import io.millrace.copy.backup.TransferProgress;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.DateTimeException;
@@ -80,12 +88,9 @@ public final class BackupCommands extends CommandGroup {
         @Option(names = "--to", required = true, paramLabel = "DIR|URL", description = LOCATION)
         private String location;
 
-        @Option(
-                names = "--transaction-wait",
-                converter = ConnectionOptions.DurationConverter.class,
-                paramLabel = "TIME",
-                description = "Without a commit pause, fail if a transaction stays open this long. Default: 90s.")
-        private Duration transactionWait = Duration.ofSeconds(90);
+        /** No backup waits for a transaction any more. Existing scripts may still have the option. */
+        @Option(names = "--transaction-wait", hidden = true)
+        String transactionWait = "";
 
         @Option(
                 names = "--commit-pause",
@@ -112,7 +117,7 @@ public final class BackupCommands extends CommandGroup {
         void transfer(MillraceClient client, TransferProgress progress) {
             try (BackupDirectory directory = BackupDirectory.at(location)) {
                 Duration pause = allowPartialTransactions ? Duration.ZERO : commitPause;
-                int point = new BackupRun(client, directory, console, progress, transactionWait, pause).run();
+                int point = new BackupRun(client, directory, console, progress, pause).run();
                 console.report("created restore point " + point + " in " + directory.url() + "; copied "
                         + progress.total() + "\n");
             } catch (IOException e) {
@@ -159,7 +164,7 @@ public final class BackupCommands extends CommandGroup {
                 for (Chunk chunk : log.chunks()) {
                     try {
                         directory.verify(chunk.file());
-                    } catch (CliException e) {
+                    } catch (CopyException e) {
                         throw new CliException("topic " + topic.name() + ": " + e.getMessage());
                     }
                     records += chunk.records();
@@ -284,7 +289,7 @@ public final class BackupCommands extends CommandGroup {
                     console.warn(List.of("--until can split transactions, and cut off the output of work that groups,"
                             + " routes and the scheduler have recorded as done"));
                 }
-                restore.run(topics, point.state(), skipSchemas ? null : point.schemas());
+                restore.run(topics, point, skipSchemas ? null : point.schemas());
                 console.report("restored " + Text.count(topics.size(), "topic", "topics") + " with " + progress.total()
                         + "\n");
             } catch (IOException e) {

@@ -1,4 +1,6 @@
-/** The {@code millrace backup} commands (decision 055). Start with {@code BackupRun} and {@code RestoreRun}. */
+/**
+ * The {@code millrace backup} commands. Their engine is in {@code io.millrace.copy.backup}.
+ */
 @NullMarked
 package io.millrace.cli.backup;
 

@@ -1,15 +1,11 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.MillraceException;
+import io.millrace.copy.mirror.Mirror;
+import io.millrace.copy.mirror.SourceOptions;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.concurrent.CompletionException;
-import org.apache.kafka.common.KafkaException;
-import org.apache.kafka.common.errors.RetriableException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -64,48 +60,19 @@ public final class MirrorCommand extends ClientCommand {
     @Override
     protected void validate() {
         options.validate(this);
-        options.from = from;
-        options.config = config;
-        options.skipDeleted = skipDeleted;
-        options.cutover = cutover;
-        options.ignoreTimestamps = ignoreTimestamps;
     }
 
     @Override
     protected void run(MillraceClient client) {
-        var schemas = options.registry == null ? null : new SchemaCopier(options.registry, client, options, timeout());
-        boolean started = false;
-        while (true) {
-            try (SourceCluster source = new SourceCluster(options, timeout());
-                    Mirror mirror = new Mirror(source, client, schemas, options, console, null)) {
-                mirror.refresh();
-                if (options.cutover) {
-                    mirror.cutOver(timeout());
-                    return;
+        SourceOptions source = options.forSource(from, config, timeout());
+        source.explainFailures(() -> {
+            try (Mirror mirror = new Mirror(source, skipDeleted, client, console)) {
+                if (cutover) {
+                    mirror.cutOver(!ignoreTimestamps);
+                } else {
+                    mirror.follow();
                 }
-                started = true;
-                mirror.follow();
-            } catch (RuntimeException thrown) {
-                RuntimeException e = unwrap(thrown);
-                boolean retriable = e instanceof RetriableException
-                        || (e instanceof MillraceException failure && failure.isRetriable());
-                if (!started || !retriable) {
-                    throw e instanceof KafkaException ? sourceFailure(from, e) : e;
-                }
-                console.warn(List.of(e.getMessage() + "; retrying"));
-                pause("interrupted");
             }
-        }
-    }
-
-    static RuntimeException unwrap(RuntimeException thrown) {
-        return thrown instanceof CompletionException && thrown.getCause() instanceof RuntimeException cause
-                ? cause
-                : thrown;
-    }
-
-    static CliException sourceFailure(String address, RuntimeException e) {
-        String cause = e.getCause() == null ? "" : " (" + e.getCause().getMessage() + ")";
-        return new CliException("cannot read from " + address + ": " + e.getMessage() + cause);
+        });
     }
 }

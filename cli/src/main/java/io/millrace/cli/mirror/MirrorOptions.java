@@ -1,25 +1,18 @@
 package io.millrace.cli.mirror;
 
 import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Secrets;
 import io.millrace.client.admin.Admin;
+import io.millrace.copy.mirror.SourceOptions;
 import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options of the mirror. The commands set those without an annotation. */
-final class MirrorOptions {
-    String from = "";
-
-    @Nullable Path config;
-
-    boolean skipDeleted;
-    boolean cutover;
-    boolean ignoreTimestamps;
-
-    /** Whether a topic is identified by the lower half of its id, which is the id that a Millrace has for it. */
-    boolean shortTopicIds;
+/** The options that select what a mirror or a standby copies from a Kafka. */
+public final class MirrorOptions {
 
     @Option(
             names = "--topics",
@@ -57,7 +50,13 @@ final class MirrorOptions {
     @Option(names = "--subjects", paramLabel = "REGEX", description = "Subjects to copy. Default: all.")
     Pattern subjects = Pattern.compile(".*");
 
-    void validate(ClientCommand command) {
+    public SourceOptions forSource(String address, @Nullable Path config, Duration timeout) {
+        String credentials = registryCredentials == null ? null : Secrets.read("credentials", registryCredentials);
+        return new SourceOptions(
+                address, config, timeout, topics, groups, replicationFactor, acls, registry, credentials, subjects);
+    }
+
+    public void validate(ClientCommand command) {
         URI url = registry;
         if (url != null && (url.getHost() == null || !url.toString().matches("https?://[^@?#]+"))) {
             throw command.usageError("--schema-registry must be http[s]://HOST[:PORT][/PATH];"

@@ -1,6 +1,5 @@
 /**
- * The copying of a Kafka or another Millrace, for a migration (decision 058) or a standby (decision 078). Start with
- * {@code Mirror}. {@code StandbySession} runs it for a standby, and {@code Switchover} changes the roles.
+ * The {@code millrace mirror} command. Its engine is in {@code io.millrace.copy.mirror}.
  */
 @NullMarked
 package io.millrace.cli.mirror;

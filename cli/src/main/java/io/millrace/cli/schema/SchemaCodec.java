@@ -3,9 +3,8 @@ package io.millrace.cli.schema;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Text;
 import io.millrace.client.admin.SchemaAdmin;
+import io.millrace.copy.schema.SchemaImporter;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.v1.ResolvedSchema;
-import io.millrace.protocol.v1.SchemaDefinition;
 import io.millrace.schema.Schemas;
 import io.millrace.schema.WireFormat;
 import io.millrace.schema.format.Budget;
@@ -19,18 +18,8 @@ public final class SchemaCodec {
     private final ParsedSchema schema;
 
     public SchemaCodec(int id, SchemaAdmin.Resolved resolved) {
-        var message = ResolvedSchema.newBuilder();
-        message.getDefinitionBuilder()
-                .setType(SchemaDefinition.Type.valueOf(resolved.source().type().name()))
-                .setText(resolved.source().text());
-        for (var reference : resolved.source().references()) {
-            message.getDefinitionBuilder().addReferencesBuilder().setName(reference.name());
-        }
-        for (var used : resolved.dependencies()) {
-            message.addDependenciesBuilder().setName(used.getKey()).setText(used.getValue());
-        }
         this.id = id;
-        this.schema = translating(() -> Schemas.parse(message.build()));
+        this.schema = translating(() -> Schemas.parse(SchemaImporter.toMessage(resolved)));
     }
 
     public long heapBytes() {
@@ -46,10 +35,6 @@ public final class SchemaCodec {
     public String decode(WireFormat.Framed framed) {
         String json = translating(() -> schema.toJson(framed.payload(schema), Budget.forPayload(framed.sizeBytes())));
         return json.replace('\n', ' ').replace('\r', ' ');
-    }
-
-    String normalText() {
-        return translating(() -> schema.canonicalText(true));
     }
 
     private static <T> T translating(Supplier<T> operation) {

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.millrace.cli.backup.ChunkRecords;
 import io.millrace.cli.records.JsonRecordParser;
 import io.millrace.cli.records.RecordDecoder;
 import io.millrace.cli.records.RecordFormat;
@@ -16,6 +15,9 @@ import io.millrace.cli.support.JsonObject;
 import io.millrace.client.admin.SchemaSource;
 import io.millrace.client.admin.SchemaVersion;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.copy.checkpoint.ChunkRecords;
+import io.millrace.copy.replay.ExportSink;
+import io.millrace.copy.replay.ExportSink.Schema;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.ScheduledMessage;
@@ -24,11 +26,11 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.function.Consumer;
 
 /**
- * The file that a failback exports, with one JSON object per line. A record has no {@code type}, and is in the format
- * of {@code consume --format json}. The last line counts the others, which reveals a truncated file.
+ * The file that a failover or a failback exports, with one JSON object per line. A record has no {@code type}, and is
+ * in the format of {@code consume --format json}. It has a {@code writer} unless a client has written it. The last line
+ * counts the others, which reveals a truncated file.
  *
  * <pre>
  * {"type":"schema","version":{"subject":"s","version":2,"id":7,...},"source":{"type":"AVRO","text":...}}
@@ -48,8 +50,6 @@ final class ExportFormat {
                     DeserializationFeature.FAIL_ON_TRAILING_TOKENS,
                     DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
 
-    record Schema(SchemaVersion version, SchemaSource source) {}
-
     private ExportFormat() {}
 
     static String line(Schema schema) {
@@ -59,9 +59,20 @@ final class ExportFormat {
                 .line();
     }
 
-    static String line(TopicPartition partition, StoredRecord record) {
-        return Json.line(out ->
-                RecordFormat.writeJson(out, partition.topic(), partition.partition(), record, RecordDecoder.RAW));
+    static String line(TopicPartition partition, StoredRecord record, ExportSink.Writer writer) {
+        return Json.line(out -> {
+            out.writeStartObject();
+            JsonObject.of("topic", partition.topic())
+                    .with("partition", partition.partition())
+                    .with("offset", record.offset())
+                    .with("timestampMillis", record.timestampMillis())
+                    .writeFields(out);
+            if (writer != ExportSink.Writer.CLIENT) {
+                out.writeStringField("writer", writer.name());
+            }
+            RecordFormat.writeContent(out, record.key(), record.value(), record.headers(), RecordDecoder.RAW);
+            out.writeEndObject();
+        });
     }
 
     /** Only a half message that still needs a decision keeps its producer group. */
@@ -86,20 +97,16 @@ final class ExportFormat {
     }
 
     /** Visits the items in order. Throws a {@link CliException} at an invalid line, or at an early end. */
-    static void read(
-            Path file,
-            Consumer<Schema> schemas,
-            Consumer<ProducerRecord> records,
-            Consumer<ScheduledMessage> scheduled) {
+    static void read(Path file, ExportSink sink) {
         long items = 0;
         try (BufferedReader in = Files.newBufferedReader(file)) {
             for (String line = in.readLine(); line != null; line = in.readLine(), items++) {
                 JsonNode json = JSON.readTree(line);
                 switch (json.path("type").asText()) {
-                    case "" -> records.accept(recordOf(json));
-                    case "scheduled" -> scheduled.accept(scheduledOf(json));
+                    case "" -> addRecord(json, sink);
+                    case "scheduled" -> sink.addScheduled(scheduledOf(json));
                     case "schema" ->
-                        schemas.accept(new Schema(
+                        sink.addSchema(new Schema(
                                 JSON.treeToValue(json.required("version"), SchemaVersion.class),
                                 JSON.treeToValue(json.required("source"), SchemaSource.class)));
                     case "end" -> {
@@ -119,6 +126,19 @@ final class ExportFormat {
         } catch (IOException e) {
             throw new CliException("cannot read " + file + ": " + e);
         }
+    }
+
+    private static void addRecord(JsonNode json, ExportSink sink) {
+        ProducerRecord record = recordOf(json);
+        sink.addRecord(
+                new TopicPartition(record.topic(), json.required("partition").asInt()),
+                new StoredRecord(
+                        json.path("offset").asLong(),
+                        json.path("timestampMillis").asLong(-1),
+                        record.key(),
+                        record.value(),
+                        record.headers()),
+                ExportSink.Writer.valueOf(json.path("writer").asText("CLIENT")));
     }
 
     private static ProducerRecord recordOf(JsonNode json) {

@@ -70,12 +70,16 @@ public final class StatusCommand extends ClientCommand {
 
     /** Adds the totals to the table, and returns the partitions and problems. */
     private static String describe(CopierReport report, Table facts) {
-        String age = report.caughtUp() ? seconds(report.lagMillis()) : "not caught up yet";
-        facts.row("Lag:", Text.records(report.lagRecords()) + " at the last contact, " + age)
+        facts.row("Lag:", Text.records(report.lagRecords()) + " at the last contact")
                 .row("Last contact:", seconds(report.contactAgeMillis()) + " ago")
                 .row(
-                        "Copied state:",
-                        report.caughtUp() ? seconds(report.stateAgeMillis()) + " old" : "not complete yet");
+                        "Checkpoint:",
+                        report.caughtUp() ? seconds(report.stateAgeMillis()) + " old" : "none since the copier started")
+                .row(
+                        "Transactions:",
+                        report.atomic()
+                                ? "whole or absent after a failover"
+                                : "a failover can split them, because the primary is a Kafka or the copier is of release 2.1.0");
         var worst = report.partitions().stream()
                 .filter(it -> it.lag() > 0)
                 .limit(PARTITIONS_SHOWN)

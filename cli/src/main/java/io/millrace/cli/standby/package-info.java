@@ -1,4 +1,6 @@
-/** The parts of {@code millrace standby} that change no role: the status, the peer's client, exports and replays. */
+/**
+ * The {@code millrace standby} commands and their export files. Their engines are in {@code io.millrace.copy}.
+ */
 @NullMarked
 package io.millrace.cli.standby;
 

@@ -1,5 +1,6 @@
 package io.millrace.cli.support;
 
+import io.millrace.copy.CopyListener;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -28,7 +29,8 @@ public record Console(
         PrintStream err,
         Map<String, String> environment,
         boolean errIsTerminal,
-        Function<String, Optional<String>> passwordPrompt) {
+        Function<String, Optional<String>> passwordPrompt)
+        implements CopyListener {
     /** Creates a console that cannot prompt for passwords. */
     public Console(
             InputStream in, OutputStream out, PrintStream err, Map<String, String> environment, boolean errIsTerminal) {
@@ -61,6 +63,16 @@ public record Console(
             out.write(text.getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
             throw CliException.forWriteFailure(e);
+        }
+    }
+
+    @Override
+    public void onMessage(CopyListener.Kind kind, String message) {
+        String line = Text.printable(message);
+        switch (kind) {
+            case RESULT -> report(line + "\n");
+            case PROGRESS -> err.println(line);
+            case WARNING -> warn(List.of(line));
         }
     }
 

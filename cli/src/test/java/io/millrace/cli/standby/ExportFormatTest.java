@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.cli.support.CliException;
-import io.millrace.client.producer.ProducerRecord;
+import io.millrace.copy.replay.ExportSink;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.ScheduledMessage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,18 +23,26 @@ class ExportFormatTest {
     private static final Bytes TEXT = Bytes.utf8("a\r\n\0\"😀");
     private static final List<Header> HEADERS =
             List.of(new Header("h", null), new Header("h", BINARY), new Header("", Bytes.utf8("")));
-    private static final String FIRST =
-            ExportFormat.line(new TopicPartition("t", 1), new StoredRecord(5, 9, null, TEXT, HEADERS));
-    private static final String REST =
-            ExportFormat.line(new TopicPartition("t", 0), new StoredRecord(6, -1, BINARY, null, List.of()))
-                    + ExportFormat.lastLine(2);
+    private static final String FIRST = ExportFormat.line(
+            new TopicPartition("t", 1), new StoredRecord(5, 9, null, TEXT, HEADERS), ExportSink.Writer.CLIENT);
+    private static final String REST = ExportFormat.line(
+                    new TopicPartition("t", 0),
+                    new StoredRecord(6, -1, BINARY, null, List.of()),
+                    ExportSink.Writer.PIPELINE)
+            + ExportFormat.lastLine(2);
 
     @Test
     void recordsKeepTheirBytes(@TempDir Path directory) throws IOException {
         assertThat(read(directory, FIRST + REST))
                 .containsExactly(
-                        new ProducerRecord("t", 1, null, TEXT, 9L, HEADERS),
-                        new ProducerRecord("t", 0, BINARY, null, null, List.of()));
+                        List.of(
+                                new TopicPartition("t", 1),
+                                new StoredRecord(5, 9, null, TEXT, HEADERS),
+                                ExportSink.Writer.CLIENT),
+                        List.of(
+                                new TopicPartition("t", 0),
+                                new StoredRecord(6, -1, BINARY, null, List.of()),
+                                ExportSink.Writer.PIPELINE));
     }
 
     @Test
@@ -45,10 +54,20 @@ class ExportFormatTest {
         damaged.forEach(text -> assertThatThrownBy(() -> read(directory, text)).isInstanceOf(CliException.class));
     }
 
-    private static List<ProducerRecord> read(Path directory, String text) throws IOException {
-        List<ProducerRecord> records = new ArrayList<>();
-        ExportFormat.read(
-                Files.writeString(directory.resolve("export"), text), schema -> {}, records::add, message -> {});
+    private static List<List<?>> read(Path directory, String text) throws IOException {
+        List<List<?>> records = new ArrayList<>();
+        ExportFormat.read(Files.writeString(directory.resolve("export"), text), new ExportSink() {
+            @Override
+            public void addSchema(ExportSink.Schema schema) {}
+
+            @Override
+            public void addRecord(TopicPartition partition, StoredRecord record, ExportSink.Writer writer) {
+                records.add(List.of(partition, record, writer));
+            }
+
+            @Override
+            public void addScheduled(ScheduledMessage message) {}
+        });
         return records;
     }
 }

@@ -97,6 +97,7 @@ public final class MillraceClient implements AutoCloseable {
     private final Timers timers;
     private final RandomGenerator random;
     private final RetryingCaller caller;
+    private final long roleVersion;
     private final DefaultScheduler scheduler;
     private final Runnable onClose;
     /** The open producers and consumers, which {@link #close} closes. */
@@ -119,6 +120,7 @@ public final class MillraceClient implements AutoCloseable {
             RandomGenerator random,
             Runnable onClose) {
         this.settings = settings;
+        this.roleVersion = pin.roleVersion();
         this.timers = timers;
         this.random = random;
         this.connections =
@@ -372,7 +374,7 @@ public final class MillraceClient implements AutoCloseable {
      */
     public PartitionImporter importer(String topic, int partition) {
         return new DefaultPartitionImporter(
-                new DefaultPartitionReader(new TopicPartition(topic, partition), settings, caller));
+                new DefaultPartitionReader(new TopicPartition(topic, partition), settings, caller), roleVersion);
     }
 
     /**
@@ -437,7 +439,10 @@ public final class MillraceClient implements AutoCloseable {
      * @return a view that uses this client's connections
      */
     public BackupAdmin backups() {
-        return new DefaultBackupAdmin(caller, security());
+        return new DefaultBackupAdmin(
+                caller, security(), settings, (partition, offset, options) -> new DefaultPartitionReader(
+                                partition, settings, caller)
+                        .fetchUnthrottled(offset, options));
     }
 
     /**

@@ -15,10 +15,12 @@ import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.SecurityChange;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
@@ -287,6 +289,16 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     /** Changes the cluster's role. Replies: those of {@link UpgradeFeatures}, with the count 0 if it came too late. */
     @SerialName("controller.change-role")
     record ChangeRole(ClusterRole role, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
+
+    /** Replaces the offset gaps of a topic. Replies: those of {@link UpgradeFeatures}, or that the topic is unknown. */
+    @SerialName("controller.set-offset-gaps")
+    record SetOffsetGaps(
+            String name,
+            long topicId,
+            NavigableMap<Integer, OffsetGaps> gaps,
+            long timeoutMillis,
+            ActorRef<ControllerReply> replyTo)
+            implements Request {}
 
     /**
      * Changes the dynamic settings of one broker or of all brokers. Replies: {@link ControllerReply.Changed} (with the

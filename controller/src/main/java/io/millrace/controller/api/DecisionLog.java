@@ -93,6 +93,9 @@ public final class DecisionLog {
         if (request instanceof ControllerCommand.SetVoter set) {
             return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
         }
+        if (request instanceof ControllerCommand.SetOffsetGaps set) {
+            return "set the offset gaps of topic " + set.name();
+        }
         if (request instanceof ControllerCommand.ChangeRole change) {
             return "change the role to " + change.role().kind() + ", version "
                     + change.role().version();

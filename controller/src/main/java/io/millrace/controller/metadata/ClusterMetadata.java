@@ -1,5 +1,7 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.protocol.OffsetGaps;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
@@ -7,6 +9,7 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
@@ -15,6 +18,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import org.pcollections.TreePMap;
@@ -124,6 +128,23 @@ public record ClusterMetadata(
 
     public Optional<TopicMetadata> topic(String name) {
         return Optional.ofNullable(topics.get(name));
+    }
+
+    /** Returns a lookup of the offset gaps of any partition. Creating it takes time in proportion to the topics. */
+    public Function<PartitionKey, OffsetGaps> offsetGaps() {
+        Map<Long, TopicMetadata> withGaps = new TreeMap<>();
+        topics.values().stream()
+                .filter(topic -> !topic.gaps().isEmpty())
+                .forEach(topic -> withGaps.put(topic.id(), topic));
+        return key -> {
+            TopicMetadata topic = withGaps.get(key.topicId());
+            return topic == null ? OffsetGaps.NONE : topic.gapsOf(key.partition());
+        };
+    }
+
+    /** Returns the offset gaps of one partition, or none if it does not exist. */
+    public OffsetGaps offsetGaps(String topic, int partition) {
+        return topic(topic).map(found -> found.gapsOf(partition)).orElse(OffsetGaps.NONE);
     }
 
     /** Returns a number that starts at 0 and increases with every disaster recovery (decision 056). */
@@ -239,6 +260,9 @@ public record ClusterMetadata(
         }
         if (command instanceof MetadataCommand.ChangeSecurity change) {
             return SecurityRules.apply(advanced, change);
+        }
+        if (command instanceof MetadataCommand.SetOffsetGaps set) {
+            return advanced.setOffsetGaps(set);
         }
         if (command instanceof MetadataCommand.ChangeRole change) {
             return advanced.changeRole(change.role());
@@ -367,6 +391,13 @@ public record ClusterMetadata(
                 ? reject(new MetadataResult.Invalid(problem.get()))
                 : new Applied(
                         withTopic(altered), new MetadataResult.TopicAltered(altered.inheriting(inheritedSettings())));
+    }
+
+    private Applied setOffsetGaps(MetadataCommand.SetOffsetGaps command) {
+        TopicMetadata topic = topics.get(command.name());
+        return topic == null || topic.id() != command.topicId()
+                ? reject(new MetadataResult.UnknownTopic(command.name()))
+                : new Applied(withTopic(topic.withGaps(command.gaps())), new MetadataResult.Changed(1));
     }
 
     private Applied deleteTopic(MetadataCommand.DeleteTopic command) {

@@ -43,6 +43,9 @@ public record FeatureRange(int min, int max) {
     /** The level at which leaders evict producer state when a broker is short of memory (decision 009). */
     public static final int PRODUCER_EVICTION = 4;
 
+    /** The level that adds offset gaps to topics, and checkpoints to the seals of a standby (decision 081). */
+    public static final int CHECKPOINTS = 4;
+
     /** The levels that this build supports. */
     public static final FeatureRange SUPPORTED = new FeatureRange(1, 4);
 

@@ -1,5 +1,6 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
 import java.util.List;
@@ -177,6 +178,10 @@ public sealed interface MetadataCommand {
 
     /** Replaces the cluster's role with its next version. It changes nothing if another change has come first. */
     record ChangeRole(long epoch, ClusterRole role) implements MetadataCommand {}
+
+    /** Replaces the offset gaps of a topic, which are keyed by partition number. Needs feature level 4. */
+    record SetOffsetGaps(long epoch, String name, long topicId, NavigableMap<Integer, OffsetGaps> gaps)
+            implements MetadataCommand {}
 
     /** Raises the feature level, if every broker supports the new one. */
     record UpgradeFeatures(long epoch, int level) implements MetadataCommand {}

@@ -2,7 +2,9 @@ package io.millrace.controller.metadata;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -29,6 +31,7 @@ import java.util.stream.IntStream;
  * @param expansions for each expansion, the first added partition and the index of the log entry that added it
  * @param reassignments the latest reassignment of each partition that has ever had one, by partition number
  * @param owner the principal whose fair share the partitions count for, or empty
+ * @param gaps the offset gaps of the partitions that have any, by partition number
  * @param effectiveSettings the overrides with the {@link InheritedSettings}. It is not stored, and is complete only in
  *     a topic that {@link ClusterMetadata} has returned.
  */
@@ -42,6 +45,7 @@ public record TopicMetadata(
         NavigableMap<Integer, Long> expansions,
         NavigableMap<Integer, Reassignment> reassignments,
         String owner,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) NavigableMap<Integer, OffsetGaps> gaps,
         @JsonIgnore NavigableMap<String, String> effectiveSettings) {
 
     public TopicMetadata {
@@ -52,6 +56,9 @@ public record TopicMetadata(
                 : Collections.unmodifiableNavigableMap(new TreeMap<>(effectiveSettings));
         expansions = Collections.unmodifiableNavigableMap(new TreeMap<>(expansions));
         reassignments = Collections.unmodifiableNavigableMap(new TreeMap<>(reassignments));
+        gaps = gaps == null || gaps.isEmpty()
+                ? Collections.emptyNavigableMap()
+                : Collections.unmodifiableNavigableMap(new TreeMap<>(gaps));
     }
 
     /** Creates a topic that inherits no settings. */
@@ -65,8 +72,33 @@ public record TopicMetadata(
             @JsonProperty("settings") NavigableMap<String, String> settings,
             @JsonProperty("expansions") NavigableMap<Integer, Long> expansions,
             @JsonProperty("reassignments") NavigableMap<Integer, Reassignment> reassignments,
-            @JsonProperty("owner") String owner) {
-        this(name, id, uuid, replicationFactor, partitions, settings, expansions, reassignments, owner, settings);
+            @JsonProperty("owner") String owner,
+            @JsonProperty("gaps") NavigableMap<Integer, OffsetGaps> gaps) {
+        this(name, id, uuid, replicationFactor, partitions, settings, expansions, reassignments, owner, gaps, settings);
+    }
+
+    /** Creates a topic without offset gaps. */
+    public TopicMetadata(
+            String name,
+            long id,
+            UUID uuid,
+            int replicationFactor,
+            List<List<Integer>> partitions,
+            NavigableMap<String, String> settings,
+            NavigableMap<Integer, Long> expansions,
+            NavigableMap<Integer, Reassignment> reassignments,
+            String owner) {
+        this(
+                name,
+                id,
+                uuid,
+                replicationFactor,
+                partitions,
+                settings,
+                expansions,
+                reassignments,
+                owner,
+                Collections.emptyNavigableMap());
     }
 
     /** Returns this instance if the defaults change nothing. */
@@ -75,7 +107,17 @@ public record TopicMetadata(
         return all.equals(effectiveSettings)
                 ? this
                 : new TopicMetadata(
-                        name, id, uuid, replicationFactor, partitions, settings, expansions, reassignments, owner, all);
+                        name,
+                        id,
+                        uuid,
+                        replicationFactor,
+                        partitions,
+                        settings,
+                        expansions,
+                        reassignments,
+                        owner,
+                        gaps,
+                        all);
     }
 
     /** Creates the metadata of a new topic. */
@@ -116,7 +158,17 @@ public record TopicMetadata(
                 newSettings,
                 newExpansions,
                 reassignments,
-                newOwner.isEmpty() ? owner : newOwner);
+                newOwner.isEmpty() ? owner : newOwner,
+                gaps);
+    }
+
+    public TopicMetadata withGaps(NavigableMap<Integer, OffsetGaps> newGaps) {
+        return new TopicMetadata(
+                name, id, uuid, replicationFactor, partitions, settings, expansions, reassignments, owner, newGaps);
+    }
+
+    public OffsetGaps gapsOf(int partition) {
+        return gaps.getOrDefault(partition, OffsetGaps.NONE);
     }
 
     /** Returns the index of the log entry that created this partition. */
@@ -248,7 +300,8 @@ public record TopicMetadata(
                             index,
                             former(current, known, requested.target())));
         }
-        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after, owner);
+        return new TopicMetadata(
+                name, id, uuid, replicationFactor, partitions, settings, expansions, after, owner, gaps);
     }
 
     /**
@@ -282,6 +335,6 @@ public record TopicMetadata(
                 factor = target.size();
             }
         }
-        return new TopicMetadata(name, id, uuid, factor, moved, settings, expansions, after, owner);
+        return new TopicMetadata(name, id, uuid, factor, moved, settings, expansions, after, owner, gaps);
     }
 }

@@ -73,6 +73,7 @@ public final class MetadataCodec {
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
             Map.entry("upgrade-features", MetadataCommand.UpgradeFeatures.class),
             Map.entry("change-role", MetadataCommand.ChangeRole.class),
+            Map.entry("set-offset-gaps", MetadataCommand.SetOffsetGaps.class),
             Map.entry("start-generation", MetadataCommand.StartGeneration.class),
             Map.entry("down-members", MetadataCommand.DownMembers.class),
             Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
@@ -268,6 +269,9 @@ public final class MetadataCodec {
             parser.nextToken();
             JsonNode topic = PART.readTree(parser);
             addAbsentOwner(topic);
+            if (topic instanceof ObjectNode fields) {
+                fields.putIfAbsent("gaps", JSON.createObjectNode()); // omitted if it is empty
+            }
             topics.putPOJO(name, JSON.treeToValue(topic, TopicMetadata.class));
         }
     }

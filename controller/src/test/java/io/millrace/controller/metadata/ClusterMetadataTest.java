@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.Samples;
 import io.millrace.controller.SecuritySamples;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.Collections;
 import java.util.List;
@@ -94,6 +95,8 @@ class ClusterMetadataTest {
                         new MetadataCommand.SetRebalancing(1, true),
                         new MetadataCommand.ChangeSecurity(
                                 1, new UUID(0, 1), SecuritySamples.changes().get(0)),
+                        new MetadataCommand.SetOffsetGaps(
+                                1, "orders", 7, new TreeMap<>(Map.of(0, OffsetGaps.NONE.endingWith(10, 1_010)))),
                         new MetadataCommand.UpgradeFeatures(1, 1),
                         new MetadataCommand.ChangeRole(
                                 1,

@@ -14,6 +14,7 @@ import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -95,6 +96,8 @@ class MetadataCodecTest {
             new MetadataCommand.SetRebalancing(5, true),
             new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))),
             new MetadataCommand.UpgradeFeatures(5, 2),
+            new MetadataCommand.SetOffsetGaps(
+                    5, "orders", 7, new TreeMap<>(Map.of(0, OffsetGaps.NONE.endingWith(10, 1_010)))),
             new MetadataCommand.ChangeRole(
                     5,
                     ClusterRole.INITIAL

@@ -115,6 +115,7 @@ public final class Archiver {
                 ? initial(partition, round.generation())
                 : discardsAll ? empty(partition) : committedOrRebuilt(partition, base, round.generation());
         ManifestEditor editor = new ManifestEditor(reader, previous);
+        editor.discard(round.discarded());
         editor.applyRetention(round);
         editor.copyInheritedPages(store, directory, round.generation());
         // A running source may have deleted a page since its manifest was read. That is not damage, so the round fails,

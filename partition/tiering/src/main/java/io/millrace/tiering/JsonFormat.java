@@ -2,7 +2,9 @@ package io.millrace.tiering;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
@@ -30,7 +32,11 @@ final class JsonFormat {
             throw new IllegalArgumentException(lines[0].startsWith(PREFIX) ? "wrong checksum" : "unknown format");
         }
         try {
-            return JSON.readValue(lines[1], type);
+            JsonNode json = JSON.readTree(lines[1]);
+            if (type == RemoteManifest.class && json instanceof ObjectNode manifest && !json.has("discarded")) {
+                manifest.putArray("discarded"); // the only optional property
+            }
+            return JSON.treeToValue(json, type);
         } catch (JsonProcessingException e) {
             throw new IllegalArgumentException(e.getOriginalMessage(), e);
         }

@@ -4,10 +4,13 @@ import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.UploadRound;
+import io.millrace.protocol.record.DiscardedRange;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.LongStream;
 
 /**
@@ -22,6 +25,7 @@ final class ManifestEditor {
     private final List<ObjectRef> refs;
     private final List<String> garbage = new ArrayList<>();
     private Optional<DamagedObjectException> damage = Optional.empty();
+    private final Set<DiscardedRange> discarded;
     private boolean needsSweep;
     private long startOffset;
     private long endOffset;
@@ -31,6 +35,7 @@ final class ManifestEditor {
         this.refs = new ArrayList<>(base.objects());
         this.startOffset = base.startOffset();
         this.endOffset = base.endOffset();
+        this.discarded = new LinkedHashSet<>(base.discarded());
     }
 
     /**
@@ -157,6 +162,10 @@ final class ManifestEditor {
         damage = Optional.of(found);
     }
 
+    void discard(List<DiscardedRange> ranges) {
+        discarded.addAll(ranges);
+    }
+
     void append(ObjectRef object) {
         refs.add(object);
         endOffset = object.endOffset();
@@ -224,6 +233,18 @@ final class ManifestEditor {
     }
 
     RemoteManifest build(RemoteManifest.Topic topic) {
-        return new RemoteManifest(topic, startOffset, endOffset, refs);
+        // A restored topic continues at the end offset, and its own records must not be hidden.
+        List<DiscardedRange> uploaded = discarded.stream()
+                .filter(it -> it.overlaps(startOffset, endOffset))
+                .map(it -> new DiscardedRange(it.from(), Math.min(it.until(), endOffset), it.producerId()))
+                .toList();
+        List<DiscardedRange> longest = uploaded.stream()
+                .filter(it -> uploaded.stream()
+                        .noneMatch(other -> other.from() == it.from()
+                                && other.producerId() == it.producerId()
+                                && other.until() > it.until()))
+                .distinct()
+                .toList();
+        return new RemoteManifest(topic, startOffset, endOffset, refs, longest);
     }
 }

@@ -1,5 +1,7 @@
 package io.millrace.tiering;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.millrace.protocol.record.DiscardedRange;
 import java.util.List;
 import java.util.SortedMap;
 
@@ -10,8 +12,14 @@ import java.util.SortedMap;
  *
  * @param startOffset the first readable offset, which may be inside the first object
  * @param endOffset exclusive
+ * @param discarded the records that a switch between clusters has discarded, possibly after their upload
  */
-public record RemoteManifest(Topic topic, long startOffset, long endOffset, List<ObjectRef> objects) {
+public record RemoteManifest(
+        Topic topic,
+        long startOffset,
+        long endOffset,
+        List<ObjectRef> objects,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DiscardedRange> discarded) {
     /** The description from which a restore creates the topic. The settings are the topic's overrides. */
     public record Topic(String name, int partitions, SortedMap<String, String> settings) {}
 
@@ -27,6 +35,10 @@ public record RemoteManifest(Topic topic, long startOffset, long endOffset, List
         if (startOffset < 0 || endOffset > OFFSET_MAX) {
             throw new IllegalArgumentException("the offsets must be from 0 to " + OFFSET_MAX);
         }
+    }
+
+    public RemoteManifest(Topic topic, long startOffset, long endOffset, List<ObjectRef> objects) {
+        this(topic, startOffset, endOffset, objects, List.of());
     }
 
     /** Returns the size of all data objects. */

@@ -2,6 +2,7 @@ package io.millrace.tiering;
 
 import io.millrace.objectstore.ObjectStore;
 import io.millrace.partition.producer.Generation;
+import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.protocol.Bytes;
@@ -100,7 +101,9 @@ public final class RemoteReader {
      */
     public RemoteLog.Batches read(RemoteManifest manifest, long offset, int maxBytes) throws IOException {
         Location at = locate(manifest, offset);
-        return at.block().slice(download(at), offset, maxBytes);
+        RemoteLog.Batches stored = at.block().slice(download(at), offset, maxBytes);
+        return new RemoteLog.Batches(
+                CommittedBatches.without(stored.slice(), manifest.discarded()), stored.isAborted());
     }
 
     /** A block, and the key of its object. */

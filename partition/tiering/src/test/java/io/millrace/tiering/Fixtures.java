@@ -70,6 +70,7 @@ final class Fixtures {
                 FutureTimestamps.NONE,
                 0,
                 0,
-                false);
+                false,
+                List.of());
     }
 }

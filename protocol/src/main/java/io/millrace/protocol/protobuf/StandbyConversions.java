@@ -1,14 +1,51 @@
 package io.millrace.protocol.protobuf;
 
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
 import io.millrace.protocol.v1.CopierProgress;
+import io.millrace.protocol.v1.OffsetGap;
 import io.millrace.protocol.v1.StandbyRole;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /** The conversions of the messages in {@code standby.proto}. Invalid values cause an IllegalArgumentException. */
 public final class StandbyConversions {
     private StandbyConversions() {}
+
+    /** Converts the gaps of a topic, which are keyed by partition number. */
+    public static List<OffsetGap> toProto(SortedMap<Integer, OffsetGaps> gaps) {
+        List<OffsetGap> all = new ArrayList<>();
+        gaps.forEach((partition, own) -> own.ranges()
+                .forEach(gap -> all.add(OffsetGap.newBuilder()
+                        .setPartition(partition)
+                        .setFrom(gap.from())
+                        .setUntil(gap.until())
+                        .build())));
+        return all;
+    }
+
+    /**
+     * Returns the gaps of a topic by partition number.
+     *
+     * @throws IllegalArgumentException if they are invalid
+     */
+    public static NavigableMap<Integer, OffsetGaps> fromProto(List<OffsetGap> gaps) {
+        NavigableMap<Integer, OffsetGaps> all = new TreeMap<>();
+        gaps.stream()
+                .collect(Collectors.groupingBy(OffsetGap::getPartition))
+                .forEach((partition, own) -> all.put(
+                        partition,
+                        new OffsetGaps(own.stream()
+                                .map(it -> new OffsetGaps.Gap(it.getFrom(), it.getUntil()))
+                                .toList())));
+        return all;
+    }
 
     public static StandbyRole toProto(ClusterRole role) {
         return StandbyRole.newBuilder()
@@ -30,13 +67,13 @@ public final class StandbyConversions {
                 .setCaughtUp(report.caughtUp())
                 .setContactAgeMillis(report.contactAgeMillis())
                 .setStateAgeMillis(report.stateAgeMillis())
-                .addAllProblems(report.problems());
+                .addAllProblems(report.problems())
+                .setAtomic(report.atomic());
         report.partitions().forEach(it -> progress.addPartitionsBuilder()
                 .setTopic(it.partition().topic())
                 .setPartition(it.partition().partition())
                 .setCopiedEnd(it.copiedEnd())
-                .setSourceEnd(it.sourceEnd())
-                .setCompleteEnd(it.completeEnd()));
+                .setSourceEnd(it.sourceEnd()));
         return progress.build();
     }
 
@@ -53,10 +90,7 @@ public final class StandbyConversions {
     public static CopierReport fromProto(CopierProgress progress) {
         var partitions = progress.getPartitionsList().stream()
                 .map(it -> new CopierReport.PartitionLag(
-                        new TopicPartition(it.getTopic(), it.getPartition()),
-                        it.getCopiedEnd(),
-                        it.getSourceEnd(),
-                        it.getCompleteEnd()))
+                        new TopicPartition(it.getTopic(), it.getPartition()), it.getCopiedEnd(), it.getSourceEnd()))
                 .toList();
         return new CopierReport(
                 progress.getRoleVersion(),
@@ -66,6 +100,7 @@ public final class StandbyConversions {
                 progress.getContactAgeMillis(),
                 progress.getStateAgeMillis(),
                 partitions,
-                progress.getProblemsList());
+                progress.getProblemsList(),
+                progress.getAtomic());
     }
 }

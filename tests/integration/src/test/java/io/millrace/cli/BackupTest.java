@@ -3,7 +3,6 @@ package io.millrace.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
@@ -16,11 +15,18 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.scheduler.HalfMessageProducer;
+import io.millrace.copy.CopyListener;
+import io.millrace.copy.backup.BackupDirectory;
+import io.millrace.copy.backup.BackupRun;
+import io.millrace.copy.backup.TransferProgress;
+import io.millrace.copy.checkpoint.CheckpointClient;
+import io.millrace.copy.checkpoint.Checkpoints;
+import io.millrace.copy.checkpoint.ScheduledMessages;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.QuotaEntity;
-import io.millrace.protocol.v1.ScheduledState;
+import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
@@ -46,7 +52,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
@@ -108,11 +113,14 @@ class BackupTest {
             producer.beginTransaction();
             producer.send(record("log", "aborted")).join();
             send(from, ProducerRecord.of("log", Bytes.utf8("tombstone"), null));
-            assertThat(cli(
-                            source,
-                            1,
-                            "backup create --allow-partial-transactions --transaction-wait 1ms --to " + directory))
-                    .contains("still open at offset 2");
+            assertThatThrownBy(() -> new BackupRun(
+                                    from,
+                                    BackupDirectory.at(directory.toString()),
+                                    CopyListener.NONE,
+                                    new TransferProgress(CopyListener.NONE, Long.MAX_VALUE),
+                                    Duration.ofDays(1))
+                            .run())
+                    .hasMessageContaining("pause_millis");
             assertThat(restore(1, "--topic log")).contains("incomplete", "--point 1");
             producer.abortTransaction();
             producer.inTransaction(it -> it.send(record("log", "committed")).join());
@@ -164,51 +172,27 @@ class BackupTest {
     }
 
     @Test
-    void snapshotHasLateScheduledMessagesAndIsDiscardedAfterACommit() {
+    void scheduledMessageThatFinishesAfterTheCheckpointExtendsTheLogs() {
         from.admin().createTopic("in", 1, 1);
-        send(from, record("in", "a"));
-        cli(source, 0, "consume in --group schedulers --until-end");
-        List<String> scheduled = new ArrayList<>(List.of(schedule(from)));
+        String cancelled = schedule(from);
+        String waiting = schedule(from);
+        CheckpointClient checkpoints = new CheckpointClient(from);
+        Checkpoint checkpoint = checkpoints.take(Duration.ofSeconds(30));
+        from.scheduler().cancel(cancelled);
+        send(from, record("in", "as if delivered"));
+
         List<String> exported = new ArrayList<>();
-        // Offsets are exported during the pause.
-        assertThat(snapshot(Duration.ofSeconds(30), entry -> {
-                    entry.getScheduled().getMessagesList().forEach(it -> exported.add(it.getId()));
-                    if (entry.hasOffsets()) {
-                        scheduled.add(schedule(from));
-                    }
-                }))
-                .isTrue();
-        assertThat(exported).hasSizeGreaterThan(1).isEqualTo(scheduled);
+        assertThat(ScheduledMessages.onlyIn(checkpoint, Checkpoint.getDefaultInstance()))
+                .filteredOn(request -> ScheduledMessages.topicOf(request).equals("in"))
+                .map(request -> ScheduledMessages.read(checkpoints, request, entry -> entry.getScheduled()
+                        .getMessagesList()
+                        .forEach(it -> exported.add(it.getId()))))
+                .contains(false);
 
-        List<ScheduledState> states = new ArrayList<>();
-        snapshot(Duration.ofSeconds(30), entry -> {
-            entry.getScheduled().getMessagesList().stream()
-                    .filter(it -> it.getId().equals(scheduled.get(0)))
-                    .forEach(it -> states.add(it.getState()));
-            if (entry.getOffsets().getGroup().equals("schedulers")) {
-                from.scheduler().cancel(scheduled.get(0));
-            }
-        });
-        assertThat(states)
-                .containsExactly(ScheduledState.SCHEDULED_STATE_PENDING, ScheduledState.SCHEDULED_STATE_CANCELLED);
-
-        assertThat(snapshot(Duration.ofSeconds(30), entry -> {
-                    if (entry.hasOffsets()) {
-                        snapshot(Duration.ZERO, other -> {}); // Another backup ends the pause.
-                        try (var producer = from.transactionalProducer("intruder")) {
-                            producer.inTransaction(
-                                    it -> it.send(record("in", "b")).join());
-                        }
-                    }
-                }))
-                .isFalse();
-    }
-
-    private static boolean snapshot(Duration pause, Consumer<StateEntry> sink) {
-        return from.backups()
-                .exportSnapshot(
-                        pause, it -> sink.accept(assertDoesNotThrow(() -> StateEntry.parseFrom(it.toByteArray()))))
-                .isPresent();
+        assertThat(exported).containsExactly(waiting);
+        assertThat(Checkpoints.endsOf(
+                        checkpoints.withLaterEnds(checkpoint, Set.of("in")).getTopicsList()))
+                .containsValue(1L);
     }
 
     /** Each transfer writes its key to both topics. Kafka's producer also commits its count as a group's offset. */
@@ -352,8 +336,8 @@ class BackupTest {
             create();
         }
         List<StateEntry> entries = new ArrayList<>();
-        snapshot(Duration.ofSeconds(30), entries::add);
-        assertThat(entries).anyMatch(StateEntry::hasShareLanes);
+        new CheckpointClient(from).readState().getItemsList().forEach(it -> entries.addAll(it.getEntriesList()));
+        assertThat(entries).anyMatch(it -> it.getShareGroup().getLanesCount() > 0);
 
         restore(0, "--topic tenants --until 1970-01-01T00:00:23.999Z --allow-partial-transactions");
         assertThat(to.queueAdmin().describeGroup("fair").partitions().get(0).backlog())

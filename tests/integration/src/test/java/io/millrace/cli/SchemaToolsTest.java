@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.cli.schema.RegistrySnapshot;
-import io.millrace.cli.schema.SchemaImporter;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SchemaSource;
 import io.millrace.client.admin.SchemaVersion;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.copy.schema.RegistrySnapshot;
+import io.millrace.copy.schema.SchemaImporter;
 import io.millrace.integration.SchemaHeaders;
 import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;

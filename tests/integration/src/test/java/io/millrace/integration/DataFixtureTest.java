@@ -20,6 +20,7 @@ import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.copy.checkpoint.CheckpointClient;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
@@ -28,7 +29,6 @@ import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.QuotaEntity;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.ClusterRole.Kind;
-import io.millrace.protocol.v1.StateEntry;
 import io.millrace.testing.Await;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.StoppedClusters;
@@ -118,7 +118,7 @@ class DataFixtureTest {
                         .hasMessageContaining("features upgrade");
             }
             if (level < FeatureRange.COMMIT_PAUSE) {
-                checkBackupWithoutPause(cluster, client, backup);
+                checkBackupBeforeTheUpgrade(cluster, backup);
             }
             if (level >= FeatureRange.LANES) {
                 checkLanes(client);
@@ -138,15 +138,14 @@ class DataFixtureTest {
         }
     }
 
-    private static void checkBackupWithoutPause(EmbeddedCluster cluster, MillraceClient client, Path backup) {
-        assertThatThrownBy(() -> client.backups().exportSnapshot(POLL, entry -> {}))
-                .hasMessageContaining("features upgrade");
+    private static void checkBackupBeforeTheUpgrade(EmbeddedCluster cluster, Path backup) {
+
         var out = new ByteArrayOutputStream();
         var environment = Map.of("XDG_CONFIG_HOME", backup.toString());
         var console =
                 new Console(InputStream.nullInputStream(), out, new PrintStream(out, true, UTF_8), environment, false);
         MillraceCli.run(console, "backup", "create", "--to", backup.toString(), "-b", cluster.bootstrap());
-        assertThat(out.toString(UTF_8)).contains("can be partial", "features upgrade", "created restore point 1");
+        assertThat(out.toString(UTF_8)).contains("created restore point 1").doesNotContain("can be partial");
     }
 
     private static void checkFairQueueSettings(MillraceClient client, int level) {
@@ -185,15 +184,11 @@ class DataFixtureTest {
         }
     }
 
-    private static boolean hasLanes(MillraceClient client) throws IOException {
-        List<Bytes> entries = new ArrayList<>();
-        client.backups().exportState(entries::add);
-        for (Bytes entry : entries) {
-            if (StateEntry.parseFrom(entry.toByteArray()).hasShareLanes()) {
-                return true;
-            }
-        }
-        return false;
+    private static boolean hasLanes(MillraceClient client) {
+        return new CheckpointClient(client)
+                .readState().getItemsList().stream()
+                        .flatMap(item -> item.getEntriesList().stream())
+                        .anyMatch(entry -> entry.getShareGroup().getLanesCount() > 0);
     }
 
     private static void checkRoleAndSeal(MillraceClient client, int level) {
@@ -333,7 +328,11 @@ class DataFixtureTest {
         sendToSealed(client, "discarded");
         changeRole(client, Kind.DEMOTED, 0);
         long version = changeRole(client, Kind.FAILING_BACK, 1);
-        client.standby().seal(version, List.of(new SealTarget(new TopicPartition("sealed", 0), 1, GAP_END)));
+        client.standby()
+                .seal(
+                        version,
+                        List.of(new SealTarget(
+                                new TopicPartition("sealed", 0), 1, GAP_END, List.of(), OptionalLong.empty())));
         changeRole(client, Kind.STANDBY, 1);
         changeRole(client, Kind.PROMOTING, 1);
         changeRole(client, Kind.PRIMARY, 2);

@@ -9,12 +9,12 @@ import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupRecords;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
+import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
-import io.millrace.protocol.TopicName;
 import java.util.function.LongSupplier;
 
 /**
@@ -28,8 +28,8 @@ public record GroupCoordinator(
         implements CoordinatorType<GroupCommand, KeyedRecord<StoredGroupRecord>, GroupReply> {
 
     @Override
-    public String topic() {
-        return TopicName.GROUPS;
+    public CoordinatorKind kind() {
+        return CoordinatorKind.GROUPS;
     }
 
     @Override

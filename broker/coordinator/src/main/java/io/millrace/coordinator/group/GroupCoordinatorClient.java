@@ -25,6 +25,7 @@ import io.millrace.node.routing.PartitionTarget;
 import io.millrace.node.security.Authorizer;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.GroupPartition;
@@ -56,6 +57,7 @@ public final class GroupCoordinatorClient {
 
     private final CoordinatorClient<GroupCommand, GroupReply> coordinators;
     private final PartitionGateway gateway;
+    private final Supplier<ClusterMetadata> metadata;
     private final GroupStateMachine.Limits limits;
 
     /**
@@ -71,6 +73,7 @@ public final class GroupCoordinatorClient {
         this.coordinators =
                 new CoordinatorClient<>(TopicName.GROUPS, GroupReply.parser(), metadata, gateway, controllerClient);
         this.gateway = gateway;
+        this.metadata = metadata;
         this.limits = limits;
     }
 
@@ -258,12 +261,12 @@ public final class GroupCoordinatorClient {
     // Descriptions with log end offsets.
 
     /** The readable offsets of a partition. */
-    record OffsetRange(long earliest, long latest) {
+    record OffsetRange(long earliest, long latest, OffsetGaps gaps) {
         /** Sets the range and, if there is a committed offset, the number of readable records after it. */
         void addTo(GroupPartition.Builder partition) {
             partition.setEarliestOffset(earliest).setLatestOffset(latest);
             if (partition.hasCommittedOffset()) {
-                partition.setLag(Math.max(0, latest - Math.max(partition.getCommittedOffset(), earliest)));
+                partition.setLag(gaps.countOffsets(Math.max(partition.getCommittedOffset(), earliest), latest));
             }
         }
     }
@@ -299,7 +302,10 @@ public final class GroupCoordinatorClient {
     private CompletionStage<Optional<OffsetRange>> range(PartitionTarget partition, long lookupTimeoutMillis) {
         return offsets(partition, OptionalLong.empty(), lookupTimeoutMillis)
                 .handle((found, thrown) -> Optional.ofNullable(found)
-                        .map(known -> new OffsetRange(known.logStartOffset(), known.highWatermark())));
+                        .map(known -> new OffsetRange(
+                                known.logStartOffset(),
+                                known.highWatermark(),
+                                metadata.get().offsetGaps(partition.topic(), partition.partition()))));
     }
 
     private static CompletionStage<Description> withRanges(

@@ -9,13 +9,13 @@ import io.millrace.coordinator.route.state.RouteEffect;
 import io.millrace.coordinator.route.state.RouteRecords;
 import io.millrace.coordinator.route.state.RouteStateMachine;
 import io.millrace.coordinator.route.state.StepResult;
+import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.TopicName;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -54,8 +54,8 @@ public final class RouteCoordinator
     }
 
     @Override
-    public String topic() {
-        return TopicName.ROUTES;
+    public CoordinatorKind kind() {
+        return CoordinatorKind.ROUTES;
     }
 
     @Override

@@ -202,8 +202,8 @@ public final class RouteWorker {
             bytes += size;
         }
         long firstRead = read.records().isEmpty() ? next : read.records().get(0).offset();
-        long expired = Math.max(
-                0, Math.min(firstRead, read.logStartOffset()) - step.progress().getNextOffset());
+        long expired =
+                step.gaps().countOffsets(step.progress().getNextOffset(), Math.min(firstRead, read.logStartOffset()));
         RouteCounts counts = new RouteCounts(0, scan.failures(), rejected, expired, rejection);
         var result =
                 new StepResult.Scanned(selected, rejections, next, read.endOffset(), rules.partitionCount(), counts);

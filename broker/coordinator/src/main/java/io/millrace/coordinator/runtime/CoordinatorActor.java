@@ -23,6 +23,7 @@ import io.millrace.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.Coordinate;
@@ -146,6 +147,13 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     /** Null until a copier lists the items, so that other clusters do not pay for it. */
     private @Nullable ItemVersions versions;
 
+    /**
+     * The role version of the last demotion in the log. After a promotion has read the final state, the next leader may
+     * be a broker whose metadata still shows a primary. This version keeps it from accepting changes that would be
+     * lost.
+     */
+    private long demotedVersion;
+
     private long loadedEndOffset;
     private int messageWritesInFlight;
     private MetadataView.State metadata;
@@ -264,6 +272,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             timers.startSingleTimer(Timer.LOAD, Backoff.BUSY.delay());
         } else {
             loading = new Loading();
+            demotedVersion = 0;
             partition.tell(new PartitionCommand.GetOffsets(++lastRequestId, replies));
         }
     }
@@ -276,6 +285,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             load.offset = CoordinatorLog.replay(
                     fetched.batches(), load.offset, type.records(), load.loader::replay, it -> report(load, it));
             load.bytes += fetched.batches().sizeBytes();
+            demotedVersion = Math.max(demotedVersion, CoordinatorLog.lastDemotion(fetched.batches()));
         } else {
             // The partition is busy, a read failed, or the log was truncated meanwhile. A replica that has failed
             // permanently loses leadership, which stops this coordinator.
@@ -329,7 +339,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         publish(waits);
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
         damage.forEach(record -> writeDamage(current, record, load.endOffset));
-        apply(current, machine.metadataChanged(metadata.metadata(), nowMillis()));
+        applyMetadata(current);
         whenReady.run();
     }
 
@@ -400,10 +410,25 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         metadata = state;
         updateLimits();
         if (serving != null) {
-            apply(serving, serving.machine().metadataChanged(state.metadata(), nowMillis()));
+            applyMetadata(serving);
         } else if (loading != null) {
             serveIfLoaded(loading);
         }
+    }
+
+    private void applyMetadata(Serving<C, R, P> current) {
+        ClusterRole role = metadata.metadata().role();
+        if (role.kind() == ClusterRole.Kind.DEMOTED && role.version() > demotedVersion) {
+            demotedVersion = role.version();
+            writes.append(List.of(CoordinatorLog.demotion(demotedVersion)));
+        }
+        apply(current, current.machine().metadataChanged(metadata.metadata(), nowMillis()));
+    }
+
+    /** Returns the role of the cluster, also if this broker has not yet learned of a demotion. */
+    private ClusterRole.Kind roleKind() {
+        ClusterRole role = metadata.metadata().role();
+        return role.version() < demotedVersion ? ClusterRole.Kind.DEMOTED : role.kind();
     }
 
     /** A state machine reads the wall clock only when it is loaded, so that is how it follows a corrected one. */
@@ -454,7 +479,7 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
         long waitUntilMillis = nowMillis() + request.maxWaitMillis();
         Runnable handler = () -> ifAccepted(caller, current -> {
             if (isFenced(current.machine(), command, call.getFence())) {
-                caller.respond(PartitionReply.Fenced::new);
+                refuse(caller, call.getFence());
             } else if (call.hasListItems()) {
                 versions = versions == null ? new ItemVersions() : versions;
                 respond(caller, versions.list(current.machine().items()));
@@ -476,8 +501,22 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
             return metadata.metadata().appliedIndex() < fence.getMetadataIndex()
                     || (!role.acceptsWrites() && messageWritesInFlight > 0);
         }
-        return (fence.hasRoleVersion() || machine.needsPrimary(command))
-                && (!role.admits(fence.getRoleVersion()) || role.version() < machine.sealedVersion());
+        return fence.hasRoleVersion()
+                ? roleKind() == ClusterRole.Kind.DEMOTED || !role.admits(fence.getRoleVersion())
+                : roleKind() != ClusterRole.Kind.PRIMARY && !machine.isAllowedIn(roleKind(), command);
+    }
+
+    /** A client of a demoted primary must move to the other cluster. All other callers retry. */
+    private void refuse(Caller caller, Fence fence) {
+        ClusterRole role = metadata.metadata().role();
+        if (role.kind() == ClusterRole.Kind.DEMOTED && fence.getTypeCase() == Fence.TypeCase.TYPE_NOT_SET) {
+            respond(
+                    caller,
+                    type.rejected(new ClusterError.NotPrimary(
+                            role.peer().clusterId(), role.peer().address())));
+        } else {
+            caller.respond(PartitionReply.Fenced::new);
+        }
     }
 
     /**
@@ -718,7 +757,9 @@ public final class CoordinatorActor<C, R, P extends Message> extends AbstractBeh
     }
 
     private void truncateBefore(long offset) {
-        partition.tell(new PartitionCommand.DeleteRecordsBefore(term, offset));
+        if (roleKind() != ClusterRole.Kind.DEMOTED) { // Otherwise the record of the demotion must stay.
+            partition.tell(new PartitionCommand.DeleteRecordsBefore(term, offset));
+        }
     }
 
     private long nowMillis() {

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.runtime;
 
+import io.millrace.coordinator.format.StoredDemotion;
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
@@ -16,6 +17,8 @@ import java.util.function.Consumer;
 
 /** The conversion between coordinator records and record batches. Each coordinator record is one log record. */
 final class CoordinatorLog {
+    private static final Bytes DEMOTION_KEY = Bytes.utf8("demotion");
+
     /** Larger batches are compressed, because a log entry must fit into one replication message. */
     private static final int PLAIN_BYTES_MAX = 512 << 10;
 
@@ -63,7 +66,7 @@ final class CoordinatorLog {
         long next = from;
         for (RecordBatch batch : slice.batches()) {
             for (StoredRecord record : batch.records()) {
-                if (record.offset() >= from) {
+                if (record.offset() >= from && demotionOf(record) == 0) {
                     try {
                         decode(record, codec, onProblem).ifPresent(consumer);
                     } catch (RuntimeException e) {
@@ -76,6 +79,41 @@ final class CoordinatorLog {
             next = Math.max(next, batch.nextOffset());
         }
         return next;
+    }
+
+    /** Returns the record that stores the version of the role with which the cluster was demoted. */
+    static Entry demotion(long roleVersion) {
+        return new Entry(
+                DEMOTION_KEY,
+                Bytes.wrap(StoredDemotion.newBuilder()
+                        .setRoleVersion(roleVersion)
+                        .build()
+                        .toByteArray()));
+    }
+
+    /** Returns the role version of the last demotion in a slice, or 0. */
+    static long lastDemotion(LogSlice slice) {
+        long version = 0;
+        for (RecordBatch batch : slice.batches()) {
+            for (StoredRecord record : batch.records()) {
+                version = Math.max(version, demotionOf(record));
+            }
+        }
+        return version;
+    }
+
+    /**
+     * A group can be named "demotion" too, but no record of a coordinator uses the field number of the role version.
+     */
+    private static long demotionOf(StoredRecord record) {
+        Bytes value = record.value();
+        try {
+            return value != null && DEMOTION_KEY.equals(record.key())
+                    ? StoredDemotion.parseFrom(value.asByteBuffer()).getRoleVersion()
+                    : 0;
+        } catch (IOException e) {
+            return 0; // The coordinator's own codec reports it.
+        }
     }
 
     private static <R> Optional<R> decode(StoredRecord record, RecordCodec<R> codec, Consumer<Problem> onProblem) {

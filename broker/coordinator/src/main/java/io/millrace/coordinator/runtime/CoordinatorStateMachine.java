@@ -6,7 +6,6 @@ import io.millrace.node.capacity.Owner;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.stream.Stream;
 
 /**
  * The logic of a coordinator, for the keys of one partition. It is pure: it uses no actors, clocks or files.
@@ -17,7 +16,7 @@ import java.util.stream.Stream;
  *
  * <p>Times are milliseconds on the broker's monotonic clock. Only one thread calls a state machine at a time.
  */
-public interface CoordinatorStateMachine<C, R, P> {
+public interface CoordinatorStateMachine<C, R, P> extends CopyContract<C, R> {
     /** Handles a command that no principal has sent. */
     Decision<R, P> handle(C command, long nowMillis);
 
@@ -65,27 +64,5 @@ public interface CoordinatorStateMachine<C, R, P> {
     /** Handles the result of an effect that this instance has requested. */
     default StateChange<R, P> effectEnded(Effect.Result result, long nowMillis) {
         throw new IllegalStateException("unexpected result: " + result);
-    }
-
-    /** Returns whether a command is refused in a read-only cluster, unless the copier sends it. */
-    default boolean needsPrimary(C command) {
-        return false;
-    }
-
-    /**
-     * Returns the role version of the latest stored demotion. A leader with older metadata must not act as a primary.
-     */
-    default long sealedVersion() {
-        return 0;
-    }
-
-    /** Returns the names of the items that a standby copies. {@code backup.proto} describes them. */
-    default Stream<String> items() {
-        return Stream.empty();
-    }
-
-    /** Returns the items that a record with this key may change. */
-    default Stream<String> itemsChangedBy(String key, R record) {
-        return Stream.of(key);
     }
 }

@@ -17,7 +17,11 @@ public interface CoordinatorType<C, R, P extends Message> {
         CoordinatorStateMachine<C, R, P> finish(long nowMillis);
     }
 
-    String topic();
+    CoordinatorKind kind();
+
+    default String topic() {
+        return kind().topic();
+    }
 
     RecordCodec<R> records();
 

@@ -8,6 +8,7 @@ import io.millrace.coordinator.format.SchedulerReply;
 import io.millrace.coordinator.format.StoredSchedulerRecord;
 import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
+import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
@@ -18,7 +19,6 @@ import io.millrace.coordinator.scheduler.state.SchedulerEffect;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.scheduler.state.SchedulerTable;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -65,8 +65,8 @@ public final class SchedulerCoordinator
     }
 
     @Override
-    public String topic() {
-        return TopicName.SCHEDULER;
+    public CoordinatorKind kind() {
+        return CoordinatorKind.SCHEDULER;
     }
 
     @Override

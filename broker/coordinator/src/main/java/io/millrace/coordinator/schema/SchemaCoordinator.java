@@ -4,13 +4,13 @@ import com.google.protobuf.Parser;
 import io.millrace.coordinator.format.SchemaCommand;
 import io.millrace.coordinator.format.SchemaReply;
 import io.millrace.coordinator.format.StoredSchemaRecord;
+import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.coordinator.schema.state.SchemaStateMachine;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.TopicName;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -31,8 +31,8 @@ public final class SchemaCoordinator
     }
 
     @Override
-    public String topic() {
-        return TopicName.SCHEMAS;
+    public CoordinatorKind kind() {
+        return CoordinatorKind.SCHEMAS;
     }
 
     /** A malformed record is reported and skipped. Every id is in two records, so it is still not assigned again. */

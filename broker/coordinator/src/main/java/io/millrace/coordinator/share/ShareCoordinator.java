@@ -5,6 +5,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredShareRecord;
+import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
@@ -22,7 +23,6 @@ import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.coordinator.transfer.TopicResolver;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -86,8 +86,8 @@ public final class ShareCoordinator
     }
 
     @Override
-    public String topic() {
-        return TopicName.SHARES;
+    public CoordinatorKind kind() {
+        return CoordinatorKind.SHARES;
     }
 
     /** Every scan, lease and settlement is a write, and a commit costs more CPU time than the decision does. */

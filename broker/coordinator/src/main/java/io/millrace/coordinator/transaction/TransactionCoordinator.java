@@ -6,6 +6,7 @@ import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
+import io.millrace.coordinator.runtime.CoordinatorKind;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
@@ -16,7 +17,6 @@ import io.millrace.coordinator.transaction.state.TransactionEffect;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -69,8 +69,8 @@ public final class TransactionCoordinator
     }
 
     @Override
-    public String topic() {
-        return TopicName.TRANSACTIONS;
+    public CoordinatorKind kind() {
+        return CoordinatorKind.TRANSACTIONS;
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.millrace.coordinator.transaction;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.Fence;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.format.TransactionReply;
@@ -142,9 +143,18 @@ public final class TransactionCoordinatorClient {
 
     /** Pauses or resumes commits in all coordinators. Returns the version that {@code backup.proto} describes. */
     public CompletionStage<String> pauseCommits(int durationMillis, long deadlineMillis) {
-        var command = command("").setPauseCommitsMillis(durationMillis).build();
+        return pauseCommits("", CommonMessages.fence(0), durationMillis, deadlineMillis);
+    }
+
+    /** Starts or ends the pause of one checkpoint. The fence must confirm the leadership of the coordinators. */
+    public CompletionStage<String> pauseCommits(String pauseId, Fence fence, int durationMillis, long deadlineMillis) {
+        var command = command("")
+                .setPauseId(pauseId)
+                .setPauseCommitsMillis(durationMillis)
+                .build();
         return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
-                .mapToObj(partition -> send(topic, partition, command, CommandKind.READ, deadlineMillis)
+                .mapToObj(partition -> coordinators
+                        .send(topic, partition, command, CommandKind.READ, fence, Long.MAX_VALUE, deadlineMillis)
                         .thenApply(
                                 reply -> expect(TypeCase.COMMIT_VERSION, reply).getCommitVersion()))
                 .reduce((first, second) -> first.thenCombine(

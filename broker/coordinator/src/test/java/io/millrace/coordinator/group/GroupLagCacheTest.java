@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.group.GroupCoordinatorClient.OffsetRange;
 import io.millrace.coordinator.group.GroupLagCache.GroupTopic;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.v1.GroupPartition;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,7 +35,7 @@ class GroupLagCacheTest {
             () -> nowMillis);
 
     private static GroupPartition partition(String topic, int number, long committed, long end) {
-        return of(topic, number, Optional.of(committed), Optional.of(new OffsetRange(0, end)));
+        return of(topic, number, Optional.of(committed), Optional.of(new OffsetRange(0, end, OffsetGaps.NONE)));
     }
 
     private static GroupPartition of(String topic, int number, Optional<Long> committed, Optional<OffsetRange> range) {
@@ -75,7 +76,7 @@ class GroupLagCacheTest {
                 "a",
                 partition("orders", 0, 3, 10),
                 partition("orders", 1, 10, 10),
-                of("orders", 2, Optional.empty(), Optional.of(new OffsetRange(0, 99))),
+                of("orders", 2, Optional.empty(), Optional.of(new OffsetRange(0, 99, OffsetGaps.NONE))),
                 partition("logs", 0, 1, 3));
         described
                 .computeIfAbsent("gone", name -> new CompletableFuture<>())

@@ -7,6 +7,7 @@ import com.google.protobuf.StringValue;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.standby.ClusterRole;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -19,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.LongFunction;
+import java.util.stream.Stream;
 
 /** A minimal coordinator for tests of the runtime: a map of strings. A stored value starts with an equals sign. */
 final class KeyValueCoordinator
@@ -76,6 +78,11 @@ final class KeyValueCoordinator
     @Override
     public String topic() {
         return "__values";
+    }
+
+    @Override
+    public CoordinatorKind kind() {
+        return CoordinatorKind.GROUPS;
     }
 
     @Override
@@ -197,8 +204,18 @@ final class KeyValueCoordinator
         }
 
         @Override
-        public boolean needsPrimary(StringValue command) {
-            return true;
+        public boolean isAllowedIn(ClusterRole.Kind readOnlyRole, StringValue command) {
+            return false;
+        }
+
+        @Override
+        public Stream<String> items() {
+            return values.keySet().stream();
+        }
+
+        @Override
+        public Stream<String> itemsChangedBy(String key, Pair record) {
+            return Stream.of(key);
         }
 
         @Override

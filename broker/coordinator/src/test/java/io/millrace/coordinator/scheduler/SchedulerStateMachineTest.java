@@ -64,7 +64,6 @@ class SchedulerStateMachineTest implements SchedulerClock {
         handle(request(0, 100, HALF, 0));
         machine.metadataChanged(Roles.of(Kind.DEMOTED, 0), now);
 
-        assertThat(machine.sealedVersion()).isEqualTo(Roles.VERSION);
         assertThat(advance(100_000).records()).isEmpty();
         assertThat(machine.nextDeadlineMillis().orElseThrow()).isGreaterThan(now);
         assertThat(machine.metadataChanged(Roles.of(Kind.PRIMARY, 0), now).effects())

@@ -295,7 +295,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),
                 compaction(topicSettings),
                 new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)),
-                tiering.policyOf(id, topic, topicSettings, retention(topicSettings)));
+                tiering.policyOf(id, topic, topicSettings, retention(topicSettings)),
+                topic.gapsOf(id.partition()));
     }
 
     private Retention retention(TopicSettings topic) {

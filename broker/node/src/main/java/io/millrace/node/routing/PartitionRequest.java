@@ -7,8 +7,10 @@ import io.millrace.partition.replica.api.LoadGate;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.raft.model.Payload;
+import java.util.List;
 import java.util.OptionalLong;
 
 /** A request from the client API to a partition's leader, or to any of its replicas. */
@@ -222,10 +224,17 @@ public sealed interface PartitionRequest {
     }
 
     /** Commits a seal, as in {@link PartitionCommand.SealPartition}. */
-    record SealPartition(long roleVersion, long discardFrom, long skipTo) implements PartitionRequest {
+    record SealPartition(
+            long roleVersion,
+            long discardFrom,
+            long skipTo,
+            List<DiscardedRange> discarded,
+            OptionalLong checkpointOffset)
+            implements PartitionRequest {
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
-            return new PartitionCommand.SealPartition(requestId, roleVersion, discardFrom, skipTo, replyTo);
+            return new PartitionCommand.SealPartition(
+                    requestId, roleVersion, discardFrom, skipTo, discarded, checkpointOffset, replyTo);
         }
 
         @Override

@@ -215,6 +215,9 @@ public final class FetchApi {
      * @return the denials by topic
      */
     private Map<String, ApiError> authorize(FetchRequest request, RequestContext caller) {
+        if (request.getUnthrottled()) {
+            access.requireSuperUser(caller);
+        }
         if (request.getPartitionsCount() > 0) {
             return access.deniedTopics(
                     caller, Operation.READ, request.getPartitionsList().stream().map(FetchPartition::getTopic));
@@ -255,8 +258,9 @@ public final class FetchApi {
                         memory),
                 filter,
                 memory);
-        return memory.releaseOnFailure(() -> filter.ifValid(
-                new ThrottledRead<>(context, reader, limits, heapBytes, now + timeoutMillis / 2)::start));
+        return memory.releaseOnFailure(() -> filter.ifValid(() -> request.getUnthrottled()
+                ? reader.read(limits)
+                : new ThrottledRead<>(context, reader, limits, heapBytes, now + timeoutMillis / 2).start()));
     }
 
     private CompletionStage<OutboundResponse<FetchResponse>> read(

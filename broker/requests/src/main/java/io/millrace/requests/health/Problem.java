@@ -100,6 +100,9 @@ public enum Problem {
             Severity.WARNING,
             "Check the primary, the network and the copier's log. If the primary is lost, run"
                     + " millrace standby failover (see docs/guides/standby.md)."),
+    STANDBY_LAGGING(
+            Severity.WARNING,
+            "A failover would lose recent writes. Run millrace standby status to see which partitions lag."),
     STANDBY_COPY_INCOMPLETE(
             Severity.WARNING, "Run millrace standby status as a super user to see what is not copied, and why."),
     STANDBY_SWITCH_UNFINISHED(

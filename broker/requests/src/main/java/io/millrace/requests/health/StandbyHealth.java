@@ -32,6 +32,12 @@ public final class StandbyHealth {
             String detail = role.peer() + " has not responded for " + report.contactAgeMillis() / 1_000 + " s";
             return List.of(new Finding(Problem.STANDBY_PRIMARY_UNREACHABLE, "cluster", detail));
         }
+        long checkpointAgeMillis = report.stateAgeMillis() - ageMillis;
+        if (report.problems().isEmpty() && checkpointAgeMillis >= CopierReport.SILENCE_MILLIS_MAX) {
+            String detail = "no complete checkpoint is newer than " + checkpointAgeMillis / 1_000
+                    + " s, and the lag is " + report.lagRecords() + " records";
+            return List.of(new Finding(Problem.STANDBY_LAGGING, "cluster", detail));
+        }
         // The texts can name users and groups, so only a super user may read them.
         return reportIf(!report.problems().isEmpty(), Problem.STANDBY_COPY_INCOMPLETE, "the copier reports problems");
     }

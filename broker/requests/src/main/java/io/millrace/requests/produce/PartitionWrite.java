@@ -79,7 +79,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
     /** Runs again after every wait, because the caller may have lost access in the meantime. */
     private void authorize() {
         AccessControl access = services.access();
-        RequestContext caller = context.caller();
+        RequestContext caller = caller();
         if (transaction.isPresent()) {
             String id = transaction.get().transactionalId();
             access.require(caller, Operation.WRITE, Resource.transactionalId(id));
@@ -95,8 +95,18 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
         access.requireWritable(caller, records.getTopic());
     }
 
+    /** A native connection has no headers, so the copier of a standby names its version of the role in the request. */
+    private RequestContext caller() {
+        return records.getPreserveOffsets() && records.getRoleVersion() != 0
+                ? context.caller().withRoleVersion(records.getRoleVersion())
+                : context.caller();
+    }
+
+    /** The copier has no quota, because it writes the records of all tenants. */
     private CompletionStage<ProduceResponse> throttle() {
-        Throttle throttle = services.quota().of(context.caller().principal(), request.clientId);
+        Throttle throttle = caller().roleVersion() != 0
+                ? null
+                : services.quota().of(context.caller().principal(), request.clientId);
         return ThrottledWrite.start(throttle, records, request.timeoutMillis, context, delayed -> {
             if (delayed) {
                 authorize();
@@ -138,7 +148,7 @@ final class PartitionWrite implements WriteSequencer.Write<ValidatedProduce, Pro
                     isKafka,
                     transaction.isPresent(),
                     trustedImport,
-                    context.caller().roleVersion(),
+                    caller().roleVersion(),
                     request.work::addAndGet,
                     rules);
             try {

@@ -332,7 +332,9 @@ public final class ProduceValidator {
             long largest = (long) RecordBatch.HEADER_SIZE + sizes.largest();
             int limit = trusted ? requestBytesMax : RecordLimits.bytesMax(requestBytesMax);
             if (batch.baseOffset() != nextOffset
-                    || (batch.recordCount() == 0 && batch.sizeInBytes() != bytes.size())
+                    || (batch.recordCount() == 0
+                            && batch.sizeInBytes() != bytes.size()
+                            && request.getRoleVersion() == 0)
                     || batch.hasProducer()
                     || batch.isControl()
                     || batch.isTransactional()

@@ -31,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * SESSION_EXPIRED if the caller's session has ended. Thread-safe.
  */
 public final class AccessControl {
+    private static final Resource LEDGER = Resource.topic(ClusterRole.LEDGER_TOPIC);
+
     private final Authorizer authorizer;
     private final AuditLog audit;
 
@@ -50,6 +52,10 @@ public final class AccessControl {
     /** Returns whether the caller may perform the operation. Listings use this to omit entries. It is not audited. */
     public boolean allows(RequestContext caller, Operation operation, Resource resource) {
         caller.session().checkValid();
+        // A failback relies on this topic, and the checkpoints in it can have records of any other topic.
+        if (resource.equals(LEDGER) && role.get().version() > 0) {
+            return isSuperUser(caller);
+        }
         return authorizer.allows(caller.principal(), address(caller), operation, resource);
     }
 

@@ -209,12 +209,16 @@ public final class ShareAdminApi {
     private CompletionStage<ShareGroupPartition> withBacklog(
             String topic, ShareReply.PartitionProgress progress, boolean readCommitted, PartitionReader reader) {
         return reader.offsets(CommonMessages.decode(progress.getPartition()))
-                .thenApply(log -> (readCommitted ? log.lastStableOffset() : log.highWatermark())
-                        - Math.max(log.logStartOffset(), progress.getScannedOffset()))
+                .thenApply(log -> backend.topics()
+                        .metadata()
+                        .offsetGaps(topic, progress.getSummary().getPartition())
+                        .countOffsets(
+                                Math.max(log.logStartOffset(), progress.getScannedOffset()),
+                                readCommitted ? log.lastStableOffset() : log.highWatermark()))
                 .exceptionally(unavailable -> 0L)
                 .thenApply(unread -> progress.getSummary().toBuilder()
                         .setTopic(topic)
-                        .setBacklog(progress.getSummary().getBacklog() + Math.max(0, unread))
+                        .setBacklog(progress.getSummary().getBacklog() + unread)
                         .build());
     }
 

@@ -102,16 +102,6 @@ public final class ShareBackupApi {
                     "must have at most " + ShareBackups.MESSAGES_MAX + " elements");
             backend.access().requireWritable(caller);
             var state = fromProto(request);
-            try {
-                addLanes(request, state);
-                // A record that fails this check would damage the group in the next replay.
-                var lanes = StoredLanes.newBuilder().addAllChunks(state.getLanesList());
-                ShareStateMachine.validate(
-                        StoredShareRecord.newBuilder().setLanes(lanes).build());
-            } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
-                throw new RequestError.InvalidRequest("lanes", String.valueOf(e.getMessage())).asException();
-            }
-
             return backend.coordinators()
                     .as(Owner.NONE) // the super user must not become the owner of the restored group
                     .sendOrCreate(command(group).setImportState(state), backend.deadline(caller))
@@ -121,13 +111,22 @@ public final class ShareBackupApi {
         });
     }
 
-    /** Validates and converts everything except the lanes. It compiles the expressions in the settings. */
+    /** Validates and converts a page. It compiles the expressions in the settings. */
     public SharePortableState.Builder fromProto(ShareGroupBackup backup) {
         var state = SharePortableState.newBuilder().putAllSettings(backup.getSettingsMap());
         backup.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
         backup.getMessagesList().forEach(message -> state.addMessages(message(message)));
         backend.requireFeatureLevel(backup.getSettingsMap());
         ShareCoordinatorClient.validate(backup.getSettingsMap(), List.of());
+        try {
+            addLanes(backup, state);
+            // A record that fails this check would damage the group in the next replay.
+            var lanes = StoredLanes.newBuilder().addAllChunks(state.getLanesList());
+            ShareStateMachine.validate(
+                    StoredShareRecord.newBuilder().setLanes(lanes).build());
+        } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
+            throw new RequestError.InvalidRequest("lanes", String.valueOf(e.getMessage())).asException();
+        }
         return state;
     }
 

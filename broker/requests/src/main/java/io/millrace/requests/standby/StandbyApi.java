@@ -9,9 +9,11 @@ import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
+import io.millrace.partition.producer.Seal;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.StandbyConversions;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.standby.ClusterRole;
@@ -29,6 +31,7 @@ import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.request.RequestTimeouts;
 import java.time.Duration;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -68,7 +71,7 @@ public final class StandbyApi {
         access.require(caller, Operation.DESCRIBE, Resource.CLUSTER);
         if (request.getIncludeTopics()) {
             access.requireSuperUser(caller); // A switch must not rely on a partial list.
-            requireFeatureLevel();
+            requireFeatureLevel(FeatureRange.STANDBY);
         }
         ClusterMetadata local = topics.metadata();
         return request.getLinearizable()
@@ -113,7 +116,7 @@ public final class StandbyApi {
                 "offsetGap",
                 request.getOffsetGap());
         return access.asSuperUser(caller, "change-role", details, () -> {
-            requireFeatureLevel();
+            requireFeatureLevel(FeatureRange.STANDBY);
             ClusterRole next = parse(() -> StandbyConversions.fromProto(request));
             long millis = timeouts.timeoutMillis(caller);
             return controller
@@ -134,7 +137,7 @@ public final class StandbyApi {
     public CompletionStage<SealPartitionsResponse> sealPartitions(
             SealPartitionsRequest request, RequestContext caller) {
         var details = Map.of("version", request.getRoleVersion(), "partitions", request.getPartitionsCount());
-        return access.asSuperUser(caller, "seal-partitions", details, () -> {
+        Supplier<CompletionStage<SealPartitionsResponse>> work = () -> {
             ClusterRole role = access.requireRoleVersion(caller, request.getRoleVersion());
             check(!role.acceptsWrites(), "cannot be sealed in a primary");
             check(request.getPartitionsCount() <= SEALS_MAX, "must have at most " + SEALS_MAX + " elements");
@@ -142,8 +145,16 @@ public final class StandbyApi {
             long deadline = gateway.nowMillis() + timeouts.timeoutMillis(caller);
             var response = CompletableFuture.completedFuture(SealPartitionsResponse.newBuilder());
             for (SealPartitionsRequest.Target target : request.getPartitionsList()) {
-                var seal =
-                        new PartitionRequest.SealPartition(role.version(), target.getDiscardFrom(), target.getSkipTo());
+                var seal = new PartitionRequest.SealPartition(
+                        role.version(),
+                        target.getDiscardFrom(),
+                        target.getSkipTo(),
+                        target.getDiscardedList().stream()
+                                .map(it -> new DiscardedRange(it.getFrom(), it.getUntil(), it.getProducerId()))
+                                .toList(),
+                        target.hasCheckpointOffset()
+                                ? OptionalLong.of(target.getCheckpointOffset())
+                                : OptionalLong.empty());
                 var partition = topics.partition(topics.topic(target.getTopic()), target.getPartition());
                 var reply =
                         gateway.as(Owner.NONE).send(partition, seal, deadline).response();
@@ -151,10 +162,22 @@ public final class StandbyApi {
                         reply, (all, one) -> all.addPartitions(bounds((PartitionReply.Offsets) one)));
             }
             return response.thenApply(SealPartitionsResponse.Builder::build);
-        });
+        };
+        // The copier moves the checkpoint offsets every few seconds, and can neither skip nor discard anything.
+        access.requireSuperUser(caller);
+        return topics.metadata().role().kind() == ClusterRole.Kind.STANDBY
+                ? work.get()
+                : access.asSuperUser(caller, "seal-partitions", details, work);
     }
 
-    private static void validate(SealPartitionsRequest.Target target, ClusterRole.Kind kind) {
+    private void validate(SealPartitionsRequest.Target target, ClusterRole.Kind kind) {
+        if (target.getDiscardedCount() > 0
+                || (target.hasCheckpointOffset() && target.getCheckpointOffset() != Seal.SAME_CHECKPOINT)) {
+            requireFeatureLevel(FeatureRange.CHECKPOINTS);
+        }
+        check(
+                target.getDiscardedList().stream().allMatch(it -> it.getUntil() <= target.getSkipTo()),
+                "can discard records only below skip_to");
         check(!TopicName.isInternal(target.getTopic()), "must not belong to an internal topic");
         check(target.getSkipTo() >= 0 && target.getDiscardFrom() >= 0, "must not have negative offsets");
         if (kind != ClusterRole.Kind.FAILING_BACK) {
@@ -179,11 +202,11 @@ public final class StandbyApi {
         return CompletableFuture.completedFuture(ReportProgressResponse.getDefaultInstance());
     }
 
-    private void requireFeatureLevel() {
+    private void requireFeatureLevel(int needed) {
         int level = topics.metadata().featureLevel();
-        if (level < FeatureRange.STANDBY) {
+        if (level < needed) {
             throw new RequestError.InvalidRequest(
-                            "request", FeatureRange.needsLevel("a standby or its primary", FeatureRange.STANDBY, level))
+                            "request", FeatureRange.needsLevel("a standby or its primary", needed, level))
                     .asException();
         }
     }

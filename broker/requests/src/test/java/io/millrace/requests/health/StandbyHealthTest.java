@@ -32,6 +32,12 @@ class StandbyHealthTest {
     }
 
     @Test
+    void oldCheckpointIsAProblemEvenIfTheCopierRuns() {
+        reports.add(role, new CopierReport(1, 500, 30_000, true, 0, 30_000, List.of(), List.of(), true));
+        assertThat(after(0)).containsExactly(Problem.STANDBY_LAGGING);
+    }
+
+    @Test
     void onlyASwitchThatLastsIsAProblem() {
         for (var kind : List.of(ClusterRole.Kind.PROMOTING, ClusterRole.Kind.DEMOTED, ClusterRole.Kind.FAILING_BACK)) {
             role = role.next(kind, "test");
@@ -44,7 +50,7 @@ class StandbyHealthTest {
     }
 
     private void report(long contactAgeMillis, String... problems) {
-        reports.add(role, new CopierReport(1, 0, 0, true, contactAgeMillis, 0, List.of(), List.of(problems)));
+        reports.add(role, new CopierReport(1, 0, 0, true, contactAgeMillis, 0, List.of(), List.of(problems), true));
     }
 
     private List<Problem> after(long millis) {

@@ -4,6 +4,7 @@ import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.raft.log.CompactedLog;
 import io.millrace.raft.log.CompactedLogSummary;
 import io.millrace.raft.log.LogCorruptedException;
@@ -29,7 +30,10 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -45,6 +49,7 @@ final class OfflineLog implements Closeable {
     /**
      * The contents of an intact log.
      *
+     * @param readableEnd the offset after the last batch with committed records
      * @param records includes transaction markers and aborted records
      * @param newestMillis the largest record timestamp, or -1
      * @param voters the voters of the last configuration; empty if the group still has its bootstrap members
@@ -53,6 +58,7 @@ final class OfflineLog implements Closeable {
     record Summary(
             LogPosition last,
             long endOffset,
+            long readableEnd,
             long records,
             long newestMillis,
             List<Integer> voters,
@@ -185,6 +191,10 @@ final class OfflineLog implements Closeable {
         var found = new Object() {
             long records;
             long newestMillis = -1;
+            long readableEnd;
+            /** The offset after the last record of each open transaction, by producer id. */
+            final Map<Long, Long> undecidedEnds = new HashMap<>();
+
             Optional<Membership> members = Optional.empty();
         };
         found.members = log.startSnapshot().map(start -> start.configuration().membership());
@@ -203,6 +213,17 @@ final class OfflineLog implements Closeable {
                     batch.validateStored();
                     validated.visit(batch);
                     found.records += batch.recordCount();
+                    if (batch.recordCount() > 0 && batch.isControl()) {
+                        long end = Objects.requireNonNullElse(found.undecidedEnds.remove(batch.producerId()), 0L);
+                        found.readableEnd = Math.max(
+                                found.readableEnd, TransactionMarker.of(batch).commit() ? end : 0);
+                    } else if (batch.recordCount() > 0
+                            && batch.isTransactional()
+                            && batch.nextOffset() > compactedEndOffset()) {
+                        found.undecidedEnds.put(batch.producerId(), batch.nextOffset());
+                    } else if (batch.recordCount() > 0) {
+                        found.readableEnd = batch.nextOffset();
+                    }
                     found.newestMillis = Math.max(found.newestMillis, batch.maxTimestampMillis());
                 });
         List<Integer> voters = found.members.stream()
@@ -210,7 +231,10 @@ final class OfflineLog implements Closeable {
                 .map(NodeId::value)
                 .toList();
         List<OpenTransaction> open = stateOf(machine).transactions().open();
-        return new Summary(log.lastPosition(), log.nextOffset(), found.records, found.newestMillis, voters, open);
+        // The records before the local log can be in an object store.
+        long readableEnd = Math.max(found.readableEnd, log.logStartOffset());
+        return new Summary(
+                log.lastPosition(), log.nextOffset(), readableEnd, found.records, found.newestMillis, voters, open);
     }
 
     /** Returns the transactions and the log start offset at the end of a partition's log. */

@@ -3,12 +3,14 @@ package io.millrace.broker.recovery;
 import io.millrace.broker.recovery.RecoveryPlan.Action;
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.partition.routing.ReplicaId;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicName;
 import io.millrace.raft.model.LogPosition;
 import io.millrace.raft.model.Payload;
@@ -32,7 +34,7 @@ final class RecoveryPlanner {
     private static final long METADATA_INDEX_MAX = 4_000_000_000L;
 
     private static final OfflineLog.Summary NO_LOG =
-            new OfflineLog.Summary(LogPosition.ZERO, 0, 0, -1, List.of(), List.of());
+            new OfflineLog.Summary(LogPosition.ZERO, 0, 0, 0, -1, List.of(), List.of());
 
     private final RecoveryRequest request;
     private final List<SurvivorReport> survivors;
@@ -77,6 +79,10 @@ final class RecoveryPlanner {
             throw new ToolException(
                     "the surviving metadata has no topic or partition " + unmatched + "; correct --partition");
         }
+        TransactionOutcomes outcomes = new TransactionOutcomes(survivors, partitions);
+        if (metadata.featureLevel() >= FeatureRange.CHECKPOINTS) {
+            topics.replaceAll((name, topic) -> topic.hasInternalName() ? topic : withGaps(topic, outcomes));
+        }
         long lastTerm = survivors.stream()
                 .flatMap(survivor -> survivor.logs().values().stream())
                 .mapToLong(log -> log.last().term())
@@ -89,7 +95,7 @@ final class RecoveryPlanner {
                 metadata.recovered(cluster.clusterId(), metadataSource.brokerId(), topics, index),
                 lastTerm + TERM_GAP,
                 partitions,
-                new TransactionOutcomes(survivors, partitions),
+                outcomes,
                 setAside);
     }
 
@@ -123,6 +129,7 @@ final class RecoveryPlanner {
     private TopicMetadata planTopic(TopicMetadata topic, long index) {
         List<List<Integer>> replicas = new ArrayList<>(topic.partitions());
         NavigableMap<Integer, Reassignment> reassignments = new TreeMap<>(topic.reassignments());
+
         for (int partition = 0; partition < topic.partitionCount(); partition++) {
             PartitionPlan plan = planPartition(topic, partition);
             partitions.add(plan);
@@ -142,6 +149,7 @@ final class RecoveryPlanner {
                     target.set(0, source);
                 }
                 replicas.set(partition, List.of(source));
+
                 reassignments.put(
                         partition,
                         new Reassignment(
@@ -160,7 +168,28 @@ final class RecoveryPlanner {
                 topic.settings(),
                 topic.expansions(),
                 reassignments,
-                topic.owner());
+                topic.owner(),
+                topic.gaps());
+    }
+
+    /** A gap starts after the last record that stays readable, and includes the markers that the recovery appends. */
+    private TopicMetadata withGaps(TopicMetadata topic, TransactionOutcomes outcomes) {
+        NavigableMap<Integer, OffsetGaps> gaps = new TreeMap<>(topic.gaps());
+        for (PartitionPlan plan : partitions) {
+            if (plan.isForced() && plan.source().topicId() == topic.id()) {
+                long from = plan.log().open().stream()
+                        .filter(open -> outcomes.of(plan, open) != TransactionOutcomes.Outcome.ABORT)
+                        .mapToLong(open -> open.lastOffset() + 1)
+                        .reduce(plan.log().readableEnd(), Math::max);
+                long until = plan.log().endOffset()
+                        + plan.offsetGap()
+                        + outcomes.markers(plan).size();
+                gaps.put(
+                        plan.source().partition(),
+                        topic.gapsOf(plan.source().partition()).endingWith(from, until));
+            }
+        }
+        return topic.withGaps(gaps);
     }
 
     private PartitionPlan planPartition(TopicMetadata topic, int partition) {

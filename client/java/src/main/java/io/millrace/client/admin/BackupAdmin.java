@@ -1,13 +1,10 @@
 package io.millrace.client.admin;
 
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.FetchOptions;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
-import java.time.Duration;
-import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 
 /**
  * The operations behind {@code millrace backup}. Exports and imports need a super user. Thread-safe. All methods block,
@@ -32,32 +29,24 @@ public interface BackupAdmin {
     LogBounds bounds(TopicPartition partition);
 
     /**
-     * Exports group offsets, share groups, routes, scheduled messages, ACLs, users and quotas, in this order.
+     * Takes a checkpoint of the cluster.
      *
-     * @param sink receives each encoded {@code StateEntry} of {@code backup.proto}; the entries include credentials
+     * @param request an encoded {@code TakeCheckpointRequest} of {@code backup.proto}
+     * @return the encoded {@code Checkpoint}, which can include credentials
+     * @throws IllegalArgumentException if the request is malformed
      */
-    void exportState(Consumer<Bytes> sink);
+    Bytes takeCheckpoint(Bytes request);
 
     /**
-     * Exports the same state as {@link #exportState}, but pauses the commits of transactions while it reads the group
-     * offsets and the bounds of all partitions. These then include all commit markers of a transaction, or none. Needs
-     * feature level 2.
-     *
-     * @param pauseMax the time after which commits resume in any case, at most 30 seconds
-     * @param sink receives each encoded {@code StateEntry}. A scheduled message that is cancelled during the export
-     *     appears again with that state; import neither copy
-     * @return the bounds, or empty if the pause was interrupted; then discard the entries and try again
-     */
-    Optional<Map<TopicPartition, LogBounds>> exportSnapshot(Duration pauseMax, Consumer<Bytes> sink);
-
-    /**
-     * Reads about 1 MiB of a log with a linearizable fetch, including uncommitted records and transaction markers.
+     * Reads stored batches, including transaction markers. No quota applies.
      *
      * @param partition the partition
+     * @param topicId the id of its topic, or 0 for any. Another id causes {@code UNKNOWN_TOPIC}.
      * @param offset the first offset to read
+     * @param options the limits and the isolation level
      * @return whole, encoded record batches, whose checksums have not been verified
      */
-    Bytes fetchBatches(TopicPartition partition, long offset);
+    Bytes fetchBatches(TopicPartition partition, long topicId, long offset, FetchOptions options);
 
     /**
      * Imports one entry. Restore the records first, and keep the order of the export.
@@ -76,7 +65,5 @@ public interface BackupAdmin {
      * @return the encoded response
      * @throws IllegalArgumentException if the request is malformed
      */
-    default CompletableFuture<Bytes> copyState(Bytes request, boolean write) {
-        throw new UnsupportedOperationException("this implementation cannot copy to a standby");
-    }
+    CompletableFuture<Bytes> copyState(Bytes request, boolean write);
 }

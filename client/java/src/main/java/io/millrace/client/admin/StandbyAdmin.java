@@ -1,12 +1,14 @@
 package io.millrace.client.admin;
 
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 
 /**
@@ -49,8 +51,26 @@ public interface StandbyAdmin {
      * @param partition the partition
      * @param discardFrom the records from this offset up to {@code skipTo} become unreadable for good
      * @param skipTo a log that ends below this offset is extended with a gap
+     * @param discarded further records below {@code skipTo} that become unreadable for good
+     * @param checkpointOffset the offset at which compaction stops in a standby, or -1 to keep the current one. With an
+     *     empty value, compaction and retention work as in a primary.
      */
-    record SealTarget(TopicPartition partition, long discardFrom, long skipTo) {}
+    record SealTarget(
+            TopicPartition partition,
+            long discardFrom,
+            long skipTo,
+            List<DiscardedRange> discarded,
+            OptionalLong checkpointOffset) {
+        /**
+         * Creates a target that skips and discards nothing.
+         *
+         * @param partition the partition
+         * @param checkpointOffset the offset at which compaction stops, or -1 to keep the current one
+         */
+        public SealTarget(TopicPartition partition, long checkpointOffset) {
+            this(partition, 0, 0, List.of(), OptionalLong.of(checkpointOffset));
+        }
+    }
 
     /**
      * Asks any broker, whose metadata can lag. Needs {@code DESCRIBE} on the cluster.

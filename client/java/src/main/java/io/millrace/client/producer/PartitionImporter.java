@@ -1,5 +1,6 @@
 package io.millrace.client.producer;
 
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.Collections;
@@ -44,4 +45,14 @@ public interface PartitionImporter {
      * @param nextOffset the offset after the range
      */
     void append(long fromOffset, List<StoredRecord> records, List<Compression> codecs, long nextOffset);
+
+    /**
+     * Like {@link #append(long, List, long)}, but copies stored batches without decoding their records. Only the copier
+     * of a standby may call it.
+     *
+     * @param fromOffset the first offset of the range, where the log must end. Earlier records are omitted.
+     * @param batches the encoded batches with the committed records of the range, in order
+     * @param nextOffset the offset after the range
+     */
+    void appendBatches(long fromOffset, List<Bytes> batches, long nextOffset);
 }

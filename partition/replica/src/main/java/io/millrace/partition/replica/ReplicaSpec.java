@@ -6,6 +6,7 @@ import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.FlushPolicy;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.raft.log.Retention;
 import java.util.List;
 import java.util.Optional;
@@ -24,6 +25,7 @@ import java.util.Optional;
  * @param compaction the topic's compaction settings, or empty if it is not compacted
  * @param segments the topic's limits for the active segment
  * @param tiering the settings of tiered storage, or empty if it is off
+ * @param gaps the offsets that failovers and recoveries have skipped
  */
 public record ReplicaSpec(
         ReplicaId id,
@@ -36,7 +38,8 @@ public record ReplicaSpec(
         Optional<DedupBounds> dedup,
         Optional<CompactionPolicy> compaction,
         SegmentPolicy segments,
-        Optional<TieringPolicy> tiering) {
+        Optional<TieringPolicy> tiering,
+        OffsetGaps gaps) {
     public ReplicaSpec {
         bootstrapBrokers = List.copyOf(bootstrapBrokers);
     }

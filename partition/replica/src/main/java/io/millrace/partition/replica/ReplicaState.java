@@ -19,9 +19,12 @@ import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.protocol.FlushPolicy;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.raft.log.LogOffsets;
 import io.millrace.raft.log.RecentFsyncs;
+import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.cache.ReplicaLog;
+import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Role;
 import io.millrace.raft.runtime.RaftCommand;
@@ -152,6 +155,19 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     @Override
     public Seal seal() {
         return load.seal();
+    }
+
+    @Override
+    public OffsetGaps gaps() {
+        return spec().gaps();
+    }
+
+    /**
+     * Returns the retention that applies now. A standby deletes records when a checkpoint shows that its primary has
+     * done so. Its own limits apply only if the disk is nearly full, because it could otherwise never catch up.
+     */
+    Retention retention(DiskSpace space) {
+        return seal().followsCheckpoints() && space == DiskSpace.NORMAL ? Retention.FOREVER : spec().retention();
     }
 
     LoadMeter load() {

@@ -18,6 +18,7 @@ import io.millrace.partition.replica.remote.TieringPolicy;
 import io.millrace.partition.replica.remote.UploadRound;
 import io.millrace.partition.replica.remote.UploadScheduler;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.LogSlice;
@@ -27,6 +28,7 @@ import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.EntryType;
 import io.millrace.raft.model.Payload;
 import io.millrace.raft.runtime.RaftCommand;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -125,9 +127,14 @@ final class ReplicaTiering {
                     owner.requestRound();
                 }
                 owner.setFutureTimestamps(state.futureTimestamps());
+                // Gaps exist only from feature level 4, and earlier releases cannot read a manifest with these ranges.
+                owner.setDiscarded(
+                        state.gaps().equals(OffsetGaps.NONE)
+                                ? List.of()
+                                : state.seal().discarded());
                 TieringPolicy effective =
                         context.disk().space() == DiskSpace.NORMAL ? policy : policy.withoutUploadInterval();
-                owner.next(logState(), effective, state.spec().retention(), nowMillis, monotonicMillis())
+                owner.next(logState(), effective, state.retention(context.disk().space()), nowMillis, monotonicMillis())
                         .ifPresent(next -> start(owner, next));
             }
             policy.log().report(status());

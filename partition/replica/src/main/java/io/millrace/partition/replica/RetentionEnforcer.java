@@ -109,8 +109,7 @@ final class RetentionEnforcer {
         if (decidesRetention()) {
             // Such a follower cannot receive a marker either, so it must not wait for a transaction to end.
             long offsetMax = state.isServing() ? state.lastStableOffset() : Long.MAX_VALUE;
-            state.spec()
-                    .retention()
+            state.retention(disk.space())
                     .lastDeletableIndex(
                             state.futureTimestamps().applyTo(stored, check.nowMillis()),
                             state.offsets().commitIndex(),

@@ -370,7 +370,9 @@ class PartitionCompactionTest {
             write(group, leader, "a=1 b=1");
             String[] common = read(group, 1, 0).toArray(String[]::new);
             write(group, leader, "a=2");
-            group.replica(1).tell(new PartitionCommand.SealPartition(1, 1, 2, 100, replies.getRef()));
+            group.replica(1)
+                    .tell(new PartitionCommand.SealPartition(
+                            1, 1, 2, 100, List.of(), OptionalLong.empty(), replies.getRef()));
             replies.expectMessageClass(PartitionReply.Offsets.class, RaftFixtures.TIMEOUT);
 
             compact(group, 1, common);

@@ -26,6 +26,7 @@ import io.millrace.partition.routing.PeerRouter;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
 import io.millrace.protocol.FlushPolicy;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.standby.ClusterRole;
@@ -258,7 +259,8 @@ public final class ReplicaGroup implements AutoCloseable {
                                 dedup,
                                 compaction,
                                 segments,
-                                tiering.apply(id(broker))),
+                                tiering.apply(id(broker)),
+                                OffsetGaps.NONE),
                         () -> settings,
                         () -> clusterRoles.getOrDefault(broker, ClusterRole.INITIAL),
                         context,

@@ -18,6 +18,7 @@ import io.millrace.raft.log.storage.Disk;
 import io.millrace.raft.log.storage.DiskSpace;
 import io.millrace.raft.model.Payload;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.AfterAll;
@@ -48,7 +49,8 @@ class SealTest {
     }
 
     private PartitionReply seal(ActorRef<PartitionCommand> leader, long discardFrom, long skipTo) {
-        leader.tell(new PartitionCommand.SealPartition(1, DEMOTED.version(), discardFrom, skipTo, replies.getRef()));
+        leader.tell(new PartitionCommand.SealPartition(
+                1, DEMOTED.version(), discardFrom, skipTo, List.of(), OptionalLong.empty(), replies.getRef()));
         return replies.receiveMessage(RaftFixtures.TIMEOUT);
     }
 

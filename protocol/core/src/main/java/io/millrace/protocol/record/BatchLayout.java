@@ -30,6 +30,12 @@ final class BatchLayout {
 
     static final byte MAGIC_V2 = 2;
 
+    /**
+     * The lowest epoch that marks a batch without a producer as the copy of a transactional batch. Readers ignore the
+     * epoch and the sequence number of such a batch, so these fields hold a tag of the producer: 14 and 31 bits.
+     */
+    static final int COPIED_TRANSACTION_EPOCH = 1 << 14;
+
     static final int CODEC_MASK = 0b111;
     static final int LOG_APPEND_TIME_BIT = 1 << 3;
     static final int TRANSACTIONAL_BIT = 1 << 4;

@@ -185,6 +185,28 @@ public final class RecordBatch {
         return producerId() != NO_PRODUCER_ID;
     }
 
+    /**
+     * Returns {@link #tagOf} the producer whose transaction has written this batch, or {@link #NO_PRODUCER_ID}. It also
+     * works for the result of {@link RecordBatchFilter#copyForStandby}, which is no longer transactional.
+     */
+    public long transactionTag() {
+        if (isTransactional()) {
+            return tagOf(producerId());
+        }
+        int highBits = producerEpoch() - BatchLayout.COPIED_TRANSACTION_EPOCH;
+        return hasProducer() || highBits < 0 || baseSequence() < 0
+                ? NO_PRODUCER_ID
+                : ((long) highBits << 31) | baseSequence();
+    }
+
+    /**
+     * Folds a producer id into the 45 bits that a copied batch has for it. Two ids can collide only if a multiple of
+     * 2<sup>25</sup> others were issued between them, and their 20 random bits also match.
+     */
+    static long tagOf(long producerId) {
+        return (producerId ^ (producerId >>> 45)) & ((1L << 45) - 1);
+    }
+
     public long producerId() {
         return getLong(array, start + BatchLayout.PRODUCER_ID);
     }

@@ -3,6 +3,7 @@ package io.millrace.protocol.record;
 import io.millrace.protocol.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /** The removal of records from a stored batch, for log compaction, committed reads and filters. */
@@ -59,6 +60,58 @@ public final class RecordBatchFilter {
         BatchLayout.putInt(array, BatchLayout.LAST_OFFSET_DELTA, Math.toIntExact(nextOffset - 1 - batch.baseOffset()));
         BatchLayout.putInt(array, BatchLayout.CRC, BatchLayout.crcOf(array, 0, array.length));
         return RecordBatch.at(Bytes.wrap(array), 0);
+    }
+
+    /**
+     * Returns a committed batch in the form that a standby stores. It has no producer and needs no marker, but keeps
+     * its {@link RecordBatch#transactionTag}, so that a failover can discard its transaction.
+     *
+     * @param from the first offset of the copy. The records are encoded again only if it is not the base offset.
+     * @param nextOffset the offset after the copy, which is above the offsets of all records
+     */
+    public static RecordBatch copyForStandby(RecordBatch batch, long from, long nextOffset) {
+        byte[] array = (from == batch.baseOffset() ? batch.bytes() : startingAt(batch, from)).toByteArray();
+        long producer = batch.transactionTag();
+        int attributes = BatchLayout.getShort(array, BatchLayout.ATTRIBUTES);
+        long epoch =
+                producer < 0 ? RecordBatch.NO_PRODUCER_EPOCH : BatchLayout.COPIED_TRANSACTION_EPOCH + (producer >>> 31);
+        BatchLayout.putLong(array, BatchLayout.BASE_OFFSET, from);
+        BatchLayout.putShort(array, BatchLayout.ATTRIBUTES, (short) (attributes & ~BatchLayout.TRANSACTIONAL_BIT));
+        BatchLayout.putInt(array, BatchLayout.LAST_OFFSET_DELTA, Math.toIntExact(nextOffset - 1 - from));
+        BatchLayout.putLong(array, BatchLayout.PRODUCER_ID, RecordBatch.NO_PRODUCER_ID);
+        BatchLayout.putShort(array, BatchLayout.PRODUCER_EPOCH, (short) epoch);
+        BatchLayout.putInt(
+                array,
+                BatchLayout.BASE_SEQUENCE,
+                producer < 0 ? RecordBatch.NO_SEQUENCE : (int) (producer & Integer.MAX_VALUE));
+        BatchLayout.putInt(array, BatchLayout.CRC, BatchLayout.crcOf(array, 0, array.length));
+        return RecordBatch.at(Bytes.wrap(array), 0);
+    }
+
+    private static Bytes startingAt(RecordBatch batch, long from) {
+        RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
+        for (StoredRecord record : batch.records()) {
+            if (record.offset() >= from) {
+                builder.skipTo((int) (record.offset() - from));
+                builder.tryAppend(record.timestampMillis(), record.key(), record.value(), record.headers());
+            }
+        }
+        if (builder.recordCount() == 0) {
+            return empty(batch).bytes();
+        }
+        Bytes built = builder.build(batch.compression(), new CompressionTypes(Set.of(batch.compression())));
+        if (batch.timestampType() == TimestampType.LOG_APPEND_TIME) {
+            RecordBatch.at(built, 0).setLogAppendTime(batch.maxTimestampMillis());
+        }
+        return built;
+    }
+
+    /** Removes the discarded records of a batch. Markers stay, because they can end an earlier transaction. */
+    public static RecordBatch without(RecordBatch batch, List<DiscardedRange> discarded) {
+        return batch.isControl()
+                        || discarded.stream().noneMatch(it -> it.overlaps(batch.baseOffset(), batch.nextOffset()))
+                ? batch
+                : retain(batch, record -> discarded.stream().noneMatch(it -> it.contains(batch, record.offset())));
     }
 
     private static RecordBatch withRecords(RecordBatch batch, Bytes records, int count, long maxTimestamp) {

@@ -5,20 +5,29 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * The control record that ends a transaction in one partition (KIP-98). Kafka clients ignore the last field:
+ * The control record that ends a transaction in one partition (KIP-98). Kafka clients ignore the value:
  *
  * <pre>
  * key:   version, 2 bytes: 0 │ type, 2: 0 abort, 1 commit
- * value: version, 2 bytes: 0 │ coordinator epoch, 4: 0 │ transaction number, 8
+ * value: version, 2 bytes: 0 │ coordinator epoch, 4: 1 with offsets, otherwise 0 │ transaction number, 8
  * </pre>
  *
  * @param transactionNumber the number that the coordinator gave the transaction, from 1; negative in a marker that was
  *     created by {@link #resolving}
+ * @param withOffsets whether the transaction also commits the offsets of a consumer group. Its records are then the
+ *     output of a pipeline, which a failover repeats. Always false in the markers of release 2.1.0 and earlier.
  */
-public record TransactionMarker(long producerId, short epoch, long transactionNumber, boolean commit) {
+public record TransactionMarker(
+        long producerId, short epoch, long transactionNumber, boolean commit, boolean withOffsets) {
+    private static final int COORDINATOR_EPOCH_POSITION = 2;
     private static final int KEY_BYTES = 2 + 2;
     private static final int NUMBER_POSITION = 2 + 4;
     private static final int VALUE_BYTES = NUMBER_POSITION + 8;
+
+    /** Creates the marker of a transaction without consumer offsets. */
+    public TransactionMarker(long producerId, short epoch, long transactionNumber, boolean commit) {
+        this(producerId, epoch, transactionNumber, commit, false);
+    }
 
     /** Returns a marker for a transaction that no coordinator knows. Its last offset identifies it, not a number. */
     public static TransactionMarker resolving(long producerId, short epoch, long lastOffset, boolean commit) {
@@ -38,7 +47,9 @@ public record TransactionMarker(long producerId, short epoch, long transactionNu
     /** Returns a new control batch with this marker as its only record. */
     public Bytes toBatch(long timestampMillis) {
         ByteBuffer key = ByteBuffer.allocate(KEY_BYTES).putInt(commit ? 1 : 0);
-        ByteBuffer value = ByteBuffer.allocate(VALUE_BYTES).putLong(NUMBER_POSITION, transactionNumber);
+        ByteBuffer value = ByteBuffer.allocate(VALUE_BYTES)
+                .putInt(COORDINATOR_EPOCH_POSITION, withOffsets ? 1 : 0)
+                .putLong(NUMBER_POSITION, transactionNumber);
         RecordBatchBuilder builder = new RecordBatchBuilder(2 * RecordBatch.HEADER_SIZE);
         builder.tryAppend(timestampMillis, Bytes.wrap(key.array()), Bytes.wrap(value.array()), List.of());
         return builder.control(producerId, epoch).build();
@@ -59,7 +70,9 @@ public record TransactionMarker(long producerId, short epoch, long transactionNu
                         batch.producerId(),
                         batch.producerEpoch(),
                         BatchLayout.getLong(value.unsafeArray(), value.unsafeOffset() + NUMBER_POSITION),
-                        BatchLayout.getInt(key.unsafeArray(), key.unsafeOffset()) == 1);
+                        BatchLayout.getInt(key.unsafeArray(), key.unsafeOffset()) == 1,
+                        BatchLayout.getInt(value.unsafeArray(), value.unsafeOffset() + COORDINATOR_EPOCH_POSITION)
+                                == 1);
             }
         }
         throw new IllegalArgumentException("Not a transaction marker: " + batch);

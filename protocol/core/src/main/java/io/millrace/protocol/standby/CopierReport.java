@@ -9,12 +9,12 @@ import java.util.List;
  * @param roleVersion the version of the role that the copier holds
  * @param lagRecords the offsets that were not copied at the last contact
  * @param lagMillis every older record has been copied; this holds only if {@code caughtUp}
- * @param caughtUp whether the copier has reached the end of all partitions and has copied all other state, since it
- *     started
+ * @param caughtUp whether the copier has completed a checkpoint since it started
  * @param contactAgeMillis the time since the primary last responded
- * @param stateAgeMillis the age of the copied positions and other state, or the time since the copier started
- * @param partitions those that lag or have transactions, with the largest lag first; cut to {@value #PARTITIONS_MAX}
+ * @param stateAgeMillis the age of the newest complete checkpoint, or the time since the copier started
+ * @param partitions those that lag, with the largest lag first; cut to {@value #PARTITIONS_MAX}
  * @param problems the reasons why something is not copied; cut to 20 of 500 characters
+ * @param atomic whether the checkpoints have whole transactions, which is not the case with a Kafka as the primary
  */
 public record CopierReport(
         long roleVersion,
@@ -24,7 +24,8 @@ public record CopierReport(
         long contactAgeMillis,
         long stateAgeMillis,
         List<PartitionLag> partitions,
-        List<String> problems) {
+        List<String> problems,
+        boolean atomic) {
     public static final int PARTITIONS_MAX = 1_000;
     /** After this time without a report or a response, the copier or the primary counts as stopped. */
     public static final long SILENCE_MILLIS_MAX = 30_000;
@@ -36,10 +37,8 @@ public record CopierReport(
      * The progress of one partition.
      *
      * @param sourceEnd the end in the primary at the last contact
-     * @param completeEnd transactions with a record below this offset are copied in all their partitions; -1 if the
-     *     copier has seen no transaction here
      */
-    public record PartitionLag(TopicPartition partition, long copiedEnd, long sourceEnd, long completeEnd) {
+    public record PartitionLag(TopicPartition partition, long copiedEnd, long sourceEnd) {
         public long lag() {
             return Math.max(0, sourceEnd - copiedEnd);
         }
@@ -64,6 +63,7 @@ public record CopierReport(
                 contactAgeMillis + millis,
                 stateAgeMillis + millis,
                 partitions,
-                problems);
+                problems,
+                atomic);
     }
 }

@@ -6,7 +6,6 @@ import io.millrace.cluster.chaos.Fault;
 import io.millrace.cluster.combined.client.Clients;
 import io.millrace.cluster.combined.client.Readers;
 import io.millrace.cluster.combined.client.Workload;
-import io.millrace.cluster.combined.model.Event;
 import io.millrace.cluster.combined.model.Event.Note;
 import io.millrace.cluster.combined.model.Event.Replayed;
 import io.millrace.cluster.combined.model.Event.SwitchKind;
@@ -100,9 +99,9 @@ final class Switches {
         old.run("standby failback", sites.primary().asSource(), "--export=" + export, TIMEOUT);
         workload.exercised(Feature.FAILBACK.name());
         if (plan.has(Feature.REPLAY) && Files.exists(export)) {
-            // The guide says to leave out the targets of routes.
-            sites.primary().run("standby replay --topics " + Workload.SOURCE, export, TIMEOUT);
-            history.add(new Replayed(Workload.SOURCE));
+
+            sites.primary().run("standby replay", export, TIMEOUT);
+            Workload.TOPICS.forEach(topic -> history.add(new Replayed(topic)));
             workload.exercised(Feature.REPLAY);
         }
     }
@@ -194,12 +193,14 @@ final class Switches {
 
     private Switched failOver(Clients clients) throws Exception {
         long safeBefore = awaitCopied();
+        awaitCopied(); // A standby deletes trimmed records one checkpoint later.
+
         if (random.nextBoolean()) {
             stopCopier();
         }
         awaitWrites(random.nextInt(40));
         sites.primary().brokers.killAll();
-        other.orElseThrow().run("standby failover", TIMEOUT);
+        other.orElseThrow().run("standby failover --export", sites.directory.resolve("discarded.jsonl"), TIMEOUT);
         clients.close();
         swapRoles();
         return new Switched(SwitchKind.FAILOVER, safeBefore, "");
@@ -217,14 +218,8 @@ final class Switches {
         Site old = sites.primary();
         sites.setPrimary(other.orElseThrow());
         other = Optional.of(old);
-        copyDefaultsTo(sites.primary());
-        needsFailback = true;
-    }
 
-    /** Neither a backup nor a standby has the broker settings. */
-    private void copyDefaultsTo(Site site) {
-        Optional.ofNullable(workload.settings.get(Event.DEFAULTS))
-                .ifPresent(defaults -> Operator.applyDefaults(site, defaults));
+        needsFailback = true;
     }
 
     private void stopCopier() throws InterruptedException {
@@ -250,7 +245,7 @@ final class Switches {
                 site.brokers.killAll();
             }
         }
-        copyDefaultsTo(restored);
+
         restored.run("backup restore --apply-retention --from", backup, TIMEOUT);
         sites.setPrimary(restored);
         return new Switched(SwitchKind.RESTORE, safeBefore, "");

@@ -124,7 +124,7 @@ class StandbyClusterTest {
     }
 
     private void failOverToEast(Set<Order> tail) throws Exception {
-        standby(east, "failover");
+        standby(east, "failover", "--export=" + directory.resolve("discarded.jsonl"));
         Set<Order> fresh = applications.write(east, "fresh");
         assertThat(Applications.readAfter(east, tail))
                 .as("read by a consumer beyond the copied end")

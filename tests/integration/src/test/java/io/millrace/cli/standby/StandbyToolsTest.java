@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.cli.MillraceCli;
-import io.millrace.cli.standby.FailbackExport.Range;
-import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.SchemaAdmin;
@@ -15,6 +13,11 @@ import io.millrace.client.admin.SchemaVersion;
 import io.millrace.client.common.TlsSettings;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.scheduler.HalfMessageProducer;
+import io.millrace.copy.CopyException;
+import io.millrace.copy.replay.ExportSink;
+import io.millrace.copy.replay.FailbackExport;
+import io.millrace.copy.replay.FailbackExport.Range;
+import io.millrace.copy.standby.PeerClients;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Compression;
@@ -22,6 +25,7 @@ import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.standby.CopierReport;
+import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.testing.Await;
 import io.millrace.testkit.MillraceExtension;
 import java.io.ByteArrayOutputStream;
@@ -29,6 +33,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -86,7 +91,7 @@ class StandbyToolsTest {
         String scram = "\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config="
                 + "org.apache.kafka.common.security.scram.ScramLoginModule required username='admin' password='%s';";
         String login = scram.formatted(OLD.cluster().adminCredentials().password());
-        connect(directory, trust + login);
+        connect(trust + login);
 
         TlsSettings issued = OLD.cluster().issueCertificate("admin");
         var key = CertifiedKey.read(
@@ -97,14 +102,12 @@ class StandbyToolsTest {
         try (OutputStream file = Files.newOutputStream(directory.resolve("keys"))) {
             store.store(file, "secret".toCharArray());
         }
-        connect(
-                directory,
-                trust + "\nsecurity.protocol=SSL\nssl.keystore.password=secret\nssl.keystore.location="
-                        + directory.resolve("keys"));
+        connect(trust + "\nsecurity.protocol=SSL\nssl.keystore.password=secret\nssl.keystore.location="
+                + directory.resolve("keys"));
 
         for (String wrong : List.of(trust + scram.formatted("wrong"), login, "", trust + ".missing" + login)) {
-            assertThatThrownBy(() -> connect(directory, wrong))
-                    .isInstanceOf(CliException.class)
+            assertThatThrownBy(() -> connect(wrong))
+                    .isInstanceOf(CopyException.class)
                     .hasMessageContaining("--from-config");
         }
         Properties plaintext = new Properties();
@@ -122,8 +125,8 @@ class StandbyToolsTest {
         oldPrimary.importer("orders", 1).append(0, records, Collections.nCopies(4, Compression.NONE), GAP + 2);
         oldPrimary.admin().deleteRecords("orders", 1, 1);
         List<Range> tails = List.of(
-                new Range(new TopicPartition("orders", 1), 0, GAP + 1),
-                new Range(new TopicPartition("orders", 0), 0, GAP));
+                new Range(new TopicPartition("orders", 1), 0, GAP + 1, List.of()),
+                new Range(new TopicPartition("orders", 0), 0, GAP, List.of()));
         Path file = directory.resolve("export.jsonl");
         var message = ProducerRecord.of("orders", Bytes.utf8("later")).withPartition(0);
         try (var producer = oldPrimary.transactionalProducer("open")) {
@@ -195,7 +198,9 @@ class StandbyToolsTest {
         newPrimary.scheduler().cancel(half);
         cli(0, "replay " + file);
         assertThat(newPrimary.scheduler().list("orders", 10)).hasSize(1);
-        assertThat(newPrimary.importer("orders", 1).endOffset()).isEqualTo(4);
+        assertThat(newPrimary.importer("orders", 1).endOffset())
+                .as("a second replay adds nothing")
+                .isEqualTo(2);
     }
 
     @Test
@@ -203,10 +208,10 @@ class StandbyToolsTest {
         newPrimary.admin().createTopic("small", 1, 1);
         String lines = Stream.of(3 << 20, 1, 1)
                 .map(size -> new StoredRecord(0, -1, null, Bytes.utf8("x".repeat(size)), List.of()))
-                .map(record -> ExportFormat.line(new TopicPartition("small", 0), record))
+                .map(record -> ExportFormat.line(new TopicPartition("small", 0), record, ExportSink.Writer.CLIENT))
                 .collect(Collectors.joining());
         Path file = Files.writeString(directory.resolve("large"), lines + ExportFormat.lastLine(3));
-        assertThat(cli(1, "replay " + file)).contains("stopped after 0 of 3 records");
+        assertThat(cli(1, "replay " + file)).contains("stopped after 0 records");
         assertThat(newPrimary.importer("small", 0).endOffset()).isZero();
     }
 
@@ -223,10 +228,12 @@ class StandbyToolsTest {
                 .changeRole(ClusterRole.INITIAL
                         .next(ClusterRole.Kind.STANDBY, "test")
                         .withPeer(new ClusterRole.Peer("east", "east:9092")));
-        var lag = new CopierReport.PartitionLag(new TopicPartition("orders", 0), 5, 12, -1);
+        var lag = new CopierReport.PartitionLag(new TopicPartition("orders", 0), 5, 12);
         Await.untilAsserted(() -> assertThat(cli(0, "status")).contains("no report", "standby start"));
         Await.untilAsserted(() -> {
-            newPrimary.standby().report(new CopierReport(1, 7, 0, true, 0, 0, List.of(lag), List.of("a problem")));
+            newPrimary
+                    .standby()
+                    .report(new CopierReport(1, 7, 0, true, 0, 0, List.of(lag), List.of("a problem"), true));
             assertThat(cli(0, "status")).contains("running", "7 records", "orders-0", "a problem", "east:9092");
             assertThat(get("/api/v1/health")).contains("STANDBY_COPY_INCOMPLETE");
         });
@@ -237,15 +244,16 @@ class StandbyToolsTest {
         assertThat(get("/ready")).isNotEmpty();
     }
 
-    private static void connect(Path directory, String properties) throws IOException {
-        Path file = Files.writeString(directory.resolve("client.properties"), properties);
-        PeerClients.connect(OLD.cluster().bootstrap(), file, TIMEOUT)
-                .orElseThrow()
-                .close();
+    private static void connect(String properties) throws IOException {
+        Properties parsed = new Properties();
+        parsed.load(new StringReader(properties));
+        parsed.put("bootstrap.servers", OLD.cluster().bootstrap());
+        PeerClients.connect(parsed, TIMEOUT).orElseThrow().close();
     }
 
     private long export(@Nullable Path file, List<Range> tails) {
-        return FailbackExport.write(file, oldPrimary, newPrimary, tails, console);
+        var content = new FailbackExport(oldPrimary, newPrimary, tails, Checkpoint.getDefaultInstance(), file == null);
+        return file == null ? ExportSink.count(content::writeTo) : new ExportFile(file, console).save(content::writeTo);
     }
 
     private String cli(int status, String command) {

@@ -22,7 +22,9 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.GroupError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.security.Authorizer;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -102,6 +104,7 @@ public final class GroupStateMachine
     private SecurityMetadata security = SecurityMetadata.EMPTY;
     private final long wallOffsetMillis;
     private boolean readOnly;
+    private Function<PartitionKey, OffsetGaps> gaps = partition -> OffsetGaps.NONE;
     private long checkedMillis;
     private long subscriptionsCheckAtMillis;
 
@@ -161,6 +164,21 @@ public final class GroupStateMachine
         }
         long checkAtMillis = checkedMillis + limits.checkIntervalMillis();
         return OptionalLong.of(next.isPresent() ? Math.min(next.getAsLong(), checkAtMillis) : checkAtMillis);
+    }
+
+    /** Consumers may use a standby. A demoted primary accepts no commits, because its successor would lack them. */
+    @Override
+    public boolean isAllowedIn(ClusterRole.Kind readOnlyRole, GroupCommand command) {
+        return switch (command.getTypeCase()) {
+            case COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, DELETE_OFFSETS, DELETE ->
+                readOnlyRole != ClusterRole.Kind.DEMOTED;
+            case CONFIGURE ->
+                readOnlyRole != ClusterRole.Kind.DEMOTED
+                        || command.getConfigure().getValidateOnly();
+            case HEARTBEAT, CONSUMER_HEARTBEAT, LEAVE, CLASSIC, END_TRANSACTION -> true;
+            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET ->
+                true;
+        };
     }
 
     @Override
@@ -314,7 +332,7 @@ public final class GroupStateMachine
                 return rejected(GroupMembership.epochAheadError(fetch.getMemberId(), fetch.getEpoch(), member.get()));
             }
         }
-        List<StoredOffset> offsets = group.map(GroupStateMachine::offsetsOf).orElse(List.of());
+        List<StoredOffset> offsets = group.map(this::offsetsOf).orElse(List.of());
         List<PartitionKey> unstable = transactions.unstable(fetch.getGroup());
         List<PartitionKey> named = new ArrayList<>(unstable);
         offsets.forEach(offset -> named.add(GroupMessages.partitionOf(offset)));
@@ -322,13 +340,18 @@ public final class GroupStateMachine
                 .setOffsets(GroupReply.Offsets.newBuilder()
                         .addAllOffsets(offsets)
                         .putAllTopicNames(topics.names(named))
+                        .setTimeouts(table.timeouts(fetch.getGroup()))
                         .addAllUnstable(GroupMessages.refs(unstable)))
                 .build();
     }
 
-    private static List<StoredOffset> offsetsOf(ConsumerGroup group) {
+    /** Reports an offset in a gap as the end of that gap, because Kafka's tools subtract it from the end of the log. */
+    private List<StoredOffset> offsetsOf(ConsumerGroup group) {
         return group.offsets().entrySet().stream()
-                .map(entry -> entry.getValue().toStored(entry.getKey()))
+                .map(entry -> entry.getValue().toStored(entry.getKey()).toBuilder()
+                        .setOffset(
+                                gaps.apply(entry.getKey()).skip(entry.getValue().offset()))
+                        .build())
                 .toList();
     }
 
@@ -508,6 +531,7 @@ public final class GroupStateMachine
     public StateChange<KeyedRecord<StoredGroupRecord>, GroupReply> metadataChanged(
             ClusterMetadata metadata, long nowMillis) {
         readOnly = !metadata.role().acceptsWrites();
+        gaps = metadata.offsetGaps();
         TopicsSnapshot now = TopicsSnapshot.of(metadata, authorizer);
         if (topics != TopicsSnapshot.NONE && now.hasSameTopics(topics) && security.equals(metadata.security())) {
             return StateChange.none();

@@ -5,6 +5,7 @@ import io.millrace.coordinator.format.StoredRouteRecord.Progress;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.node.security.RunAs;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.TopicName;
 import java.util.List;
 import java.util.function.LongFunction;
@@ -13,7 +14,7 @@ import java.util.stream.Stream;
 /** The work that the route state machine requests. */
 public sealed interface RouteEffect extends Effect {
     /** Work on one source partition, which ends with a {@link StepEnded}. */
-    record Step(Kind kind, String name, Definition route, Progress progress) implements RouteEffect {
+    record Step(Kind kind, String name, Definition route, Progress progress, OffsetGaps gaps) implements RouteEffect {
         public enum Kind {
             /** Reads from the next offset, and selects the records to copy. */
             SCAN,

@@ -5,6 +5,7 @@ import io.millrace.coordinator.format.StoredRouteRecord.Definition;
 import io.millrace.coordinator.format.StoredRouteRecord.Progress;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.security.RunAs;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.v1.Route;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -23,6 +24,8 @@ final class RouteState {
         /** The last stable offset that a step has seen. It is 0 after a load, and so may be below the position. */
         long endOffset;
 
+        OffsetGaps gaps = OffsetGaps.NONE;
+
         /** Why the latest step has failed, or empty. */
         String problem = "";
 
@@ -36,7 +39,7 @@ final class RouteState {
         }
 
         long lag() {
-            return Math.max(0, endOffset - position());
+            return gaps.countOffsets(position(), endOffset);
         }
     }
 

@@ -22,6 +22,7 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.security.RunAs;
+import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -137,8 +138,13 @@ public final class RouteStateMachine
     }
 
     @Override
-    public boolean needsPrimary(RouteCommand command) {
-        return !command.hasDescribe() && !command.hasListAll();
+    public boolean isAllowedIn(ClusterRole.Kind readOnlyRole, RouteCommand command) {
+        return command.hasDescribe() || command.hasListAll();
+    }
+
+    @Override
+    public Stream<String> itemsChangedBy(String key, KeyedRecord<StoredRouteRecord> record) {
+        return Stream.of(key);
     }
 
     @Override
@@ -373,7 +379,7 @@ public final class RouteStateMachine
     private void startIfIdle(RouteEffect.Step.Kind kind, RouteState route, Task task) {
         if (!task.stepInFlight && !route.hasFailed() && metadata.role().acceptsWrites()) {
             task.stepInFlight = true;
-            effects.add(new RouteEffect.Step(kind, route.name, route.definition, task.progress));
+            effects.add(new RouteEffect.Step(kind, route.name, route.definition, task.progress, task.gaps));
         }
     }
 
@@ -411,6 +417,8 @@ public final class RouteStateMachine
                 // The partition is newer than the route, so all of its records are copied.
                 addPartition(route, partition, 0);
             }
+            route.tasks.forEach(
+                    (partition, task) -> task.gaps = metadata.offsetGaps(definition.getSource(), partition));
             route.tasks.values().forEach(task -> advance(route, task));
         }
     }

@@ -386,13 +386,11 @@ public final class SchedulerStateMachine
     // Standby clusters.
 
     @Override
-    public boolean needsPrimary(SchedulerCommand command) {
-        return command.hasStore() || command.hasCancel() || command.hasCommit() || command.hasTakeChecks();
-    }
-
-    @Override
-    public long sealedVersion() {
-        return table.sealedVersion();
+    public boolean isAllowedIn(ClusterRole.Kind readOnlyRole, SchedulerCommand command) {
+        return switch (command.getTypeCase()) {
+            case DESCRIBE, LIST_MESSAGES, AWAIT_CHECKS, READ_PAGE, FIND_ALL, GET_LOAD -> true;
+            default -> false;
+        };
     }
 
     @Override
@@ -453,9 +451,6 @@ public final class SchedulerStateMachine
         long startId = (block + Math.floorMod(role.epoch() - block, EPOCHS_PER_CYCLE)) * IDS_PER_EPOCH;
         if (role.acceptsWrites() && role.epoch() > 0 && startId >= table.nextId()) {
             useIdsUpTo(startId);
-        } else if (role.kind() == ClusterRole.Kind.DEMOTED && role.version() > sealedVersion()) {
-            var seal = Counters.newBuilder().setSealedVersion(role.version());
-            append(StoredSchedulerRecord.newBuilder().setCounters(seal));
         }
     }
 

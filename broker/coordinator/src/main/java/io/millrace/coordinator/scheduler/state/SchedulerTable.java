@@ -76,8 +76,6 @@ public final class SchedulerTable {
     /** Invariant: it never falls. A partition would discard a new write with an old number as a duplicate. */
     private long lastNumber;
 
-    private long sealedVersion;
-
     /** @param historyMax the number of finished messages, and of requests, to remember */
     public SchedulerTable(int historyMax) {
         this.historyMax = historyMax;
@@ -116,7 +114,6 @@ public final class SchedulerTable {
             case COUNTERS -> {
                 lastId = Math.max(lastId, record.getCounters().getLastId());
                 lastNumber = Math.max(lastNumber, record.getCounters().getLastNumber());
-                sealedVersion = Math.max(sealedVersion, record.getCounters().getSealedVersion());
             }
             case REMOVED -> unfinished(record.getRemoved()).forEach(entries::remove);
             case PAYLOAD_RANGE -> payloads = record.getPayloadRange();
@@ -202,10 +199,6 @@ public final class SchedulerTable {
         return ByteString.copyFrom(bits.toByteArray());
     }
 
-    long sealedVersion() {
-        return sealedVersion;
-    }
-
     Iterable<IndexEntry> all() {
         return entries;
     }
@@ -224,10 +217,7 @@ public final class SchedulerTable {
     }
 
     StoredSchedulerRecord.Builder counters() {
-        var counters = Counters.newBuilder()
-                .setLastId(lastId)
-                .setLastNumber(lastNumber)
-                .setSealedVersion(sealedVersion);
+        var counters = Counters.newBuilder().setLastId(lastId).setLastNumber(lastNumber);
         return StoredSchedulerRecord.newBuilder().setCounters(counters);
     }
 

@@ -148,13 +148,8 @@ public final class SchemaStateMachine
     }
 
     @Override
-    public boolean needsPrimary(SchemaCommand command) {
-        return command.hasRegister() || command.hasDelete() || command.hasAlterConfig();
-    }
-
-    @Override
-    public long sealedVersion() {
-        return table.counter().getSealedVersion();
+    public boolean isAllowedIn(ClusterRole.Kind readOnlyRole, SchemaCommand command) {
+        return !command.hasRegister() && !command.hasDelete() && !command.hasAlterConfig();
     }
 
     @Override
@@ -399,8 +394,6 @@ public final class SchemaStateMachine
         ClusterRole role = metadata.role();
         if (role.acceptsWrites() && role.epoch() > counter.getEpoch()) {
             counter.setLastId(lastIdBefore(role.epoch(), counter.getLastId())).setEpoch(role.epoch());
-        } else if (role.kind() == ClusterRole.Kind.DEMOTED && role.version() > counter.getSealedVersion()) {
-            counter.setSealedVersion(role.version());
         }
         if (!counter.build().equals(table.counter())) {
             emit("", StoredSchemaRecord.newBuilder().setCounter(counter));

@@ -417,7 +417,10 @@ final class ScanPlanner {
         }
         // Retention has deleted records that the group never scanned.
         if (!isRedrive && scan.offset() >= 0 && result.logStartOffset() > scan.offset()) {
-            state.countFinished(key, Outcome.LOST, Math.min(next, result.logStartOffset()) - scan.offset());
+            state.countFinished(
+                    key,
+                    Outcome.LOST,
+                    context.gaps.apply(key).countOffsets(scan.offset(), Math.min(next, result.logStartOffset())));
         }
         dropDeletedRecords(scan.partition(), result.logStartOffset());
     }

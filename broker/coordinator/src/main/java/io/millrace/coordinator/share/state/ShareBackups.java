@@ -34,7 +34,7 @@ import java.util.stream.Collectors;
  * combined. Not thread-safe.
  *
  * <p>Messages move between lanes and into the window, so pages of the live state could miss or repeat them. A group
- * with lanes is therefore exported from a snapshot, which exists only in memory.
+ * with several pages is therefore exported from a snapshot, which exists only in memory.
  */
 public final class ShareBackups {
     /** The limit of a page, which also applies to lane chunks. */
@@ -65,7 +65,9 @@ public final class ShareBackups {
         var page = SharePortableState.newBuilder().putAllSettings(state.header.getOverridesMap());
         if (!request.getSnapshotId().isEmpty()) {
             return exportSnapshot(state.name, request.getSnapshotId(), after, page);
-        } else if (after == 0 && request.getWithLanes() && state.lanes.laneCount() > 0) {
+        } else if (after == 0
+                && request.getWithLanes()
+                && (state.lanes.laneCount() > 0 || state.messages.size() > MESSAGES_MAX)) {
             return exportSnapshot(state.name, takeSnapshot(state), 0, page.addAllCursors(state.cursors.values()));
         }
         // Each unfinished message below the lanes is tracked, and stays so. The restored group scans the rest again.

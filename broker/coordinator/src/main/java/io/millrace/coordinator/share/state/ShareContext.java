@@ -8,10 +8,13 @@ import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.OffsetGaps;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 
 /** What the groups of one state machine share: the current event's time and output, and the use of the limits. */
 final class ShareContext {
@@ -44,6 +47,8 @@ final class ShareContext {
 
     /** Unless it accepts writes, no message changes its status, and no effect starts. */
     ClusterRole role = ClusterRole.INITIAL;
+
+    Function<PartitionKey, OffsetGaps> gaps = partition -> OffsetGaps.NONE;
 
     /** Unlike {@link #scans}, it includes the scans of deleted groups, which still occupy the runtime. */
     int scansInFlight;

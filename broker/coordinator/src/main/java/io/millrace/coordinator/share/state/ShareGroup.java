@@ -420,7 +420,7 @@ final class ShareGroup {
                 .reduce(state.lanes.startOffset(key, cursor.getPosition()), Math::min);
         return ShareGroupPartition.newBuilder()
                 .setPartition(cursor.getPartition())
-                .setStartOffset(Math.max(0, startOffset))
+                .setStartOffset(context.gaps.apply(key).skip(Math.max(0, startOffset)))
                 .setBacklog(tracked.size() + inLanes)
                 .setLeased(count(tracked, Status.LEASED))
                 .setDelayed(count(tracked, Status.DELAYED))

@@ -160,22 +160,24 @@ public final class ShareStateMachine
     }
 
     @Override
-    public boolean needsPrimary(ShareCommand command) {
+    public boolean isAllowedIn(ClusterRole.Kind readOnlyRole, ShareCommand command) {
         return switch (command.getTypeCase()) {
-            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE, LEAVE, END_SESSION -> false;
-            default -> true;
+            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE, LEAVE, END_SESSION -> true;
+            default -> false;
         };
     }
 
-    /** A standby omits its damaged groups, so that the copier replaces them. */
     @Override
     public Stream<String> items() {
-        return groups.values().stream()
-                .filter(group -> !group.state.damaged || context.role.kind() != ClusterRole.Kind.STANDBY)
-                .map(group -> group.state.name);
+        return groups.keySet().stream();
     }
 
-    /** All records have the group's key, so a failover finds either the old group or the whole new one. */
+    @Override
+    public Stream<String> itemsChangedBy(String key, KeyedRecord<StoredShareRecord> record) {
+        return Stream.of(key);
+    }
+
+    /** Replaces the group of a standby with the first page of its copy, in one write. */
     private ShareReply replace(ShareCommand command) {
         // The trial comes first, because a refusal must not leave an empty group, which would skip its backlog.
         var trial = new ShareGroupState(command.getGroup(), new ShareContext(context.limits));
@@ -335,6 +337,7 @@ public final class ShareStateMachine
         context.nowMillis = nowMillis + wallOffsetMillis;
         isDeleted = metadata.deletedTopicIds();
         context.role = metadata.role();
+        context.gaps = metadata.offsetGaps();
         context.lanesEnabled = metadata.featureLevel() >= FeatureRange.LANES;
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged) {

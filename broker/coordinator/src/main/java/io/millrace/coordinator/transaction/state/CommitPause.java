@@ -3,11 +3,14 @@ package io.millrace.coordinator.transaction.state;
 import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
- * A coordinator's pause of commit decisions for a backup (decision 071). It is not replicated, and it expires. The
- * backup detects an interrupted pause by a change of the version. Not thread-safe.
+ * A coordinator's pause of commit decisions for checkpoints (decision 081). It is not replicated, and it expires. The
+ * caller detects an interrupted pause by a change of the version. Not thread-safe.
  */
 final class CommitPause {
     /** The name under which paused commits wait in {@link DelayedRequests}. No transactional id is empty. */
@@ -16,7 +19,9 @@ final class CommitPause {
     private static final String WAIT_KEY = "commit-markers";
 
     private final String incarnation;
-    private long untilMillis = Long.MIN_VALUE;
+    /** By the id of each pause. A backup and a standby can take checkpoints at the same time. */
+    private final Map<String, Long> untilMillis = new TreeMap<>();
+
     private long started;
     private long completed;
 
@@ -26,14 +31,15 @@ final class CommitPause {
     }
 
     boolean isActive(long nowMillis) {
-        return nowMillis < untilMillis;
+        untilMillis.values().removeIf(until -> until <= nowMillis);
+        return !untilMillis.isEmpty();
     }
 
     /** Starts or ends the pause, and returns a deferral if the response must wait for markers. */
-    Optional<Decision.Deferral> set(long durationMillis, long nowMillis) {
-        untilMillis = nowMillis + durationMillis;
+    Optional<Decision.Deferral> set(String id, long durationMillis, long nowMillis) {
+        untilMillis.put(id, nowMillis + durationMillis);
         return durationMillis > 0 && completed < started
-                ? Optional.of(new Decision.Deferral(WAIT_KEY, durationMillis))
+                ? Optional.of(new Decision.Deferral(WAIT_KEY + id, durationMillis))
                 : Optional.empty();
     }
 
@@ -41,12 +47,14 @@ final class CommitPause {
         started++;
     }
 
-    /** Returns the deferred response once all commits have their markers. */
-    Optional<StateChange.Completion<TransactionReply>> onCommitCompleted(long nowMillis) {
+    /** Returns the deferred responses once all commits have their markers. */
+    List<StateChange.Completion<TransactionReply>> onCommitCompleted(long nowMillis) {
         completed++;
         return completed == started && isActive(nowMillis)
-                ? Optional.of(new StateChange.Completion<>(WAIT_KEY, version()))
-                : Optional.empty();
+                ? untilMillis.keySet().stream()
+                        .map(id -> new StateChange.Completion<>(WAIT_KEY + id, version()))
+                        .toList()
+                : List.of();
     }
 
     TransactionReply version() {

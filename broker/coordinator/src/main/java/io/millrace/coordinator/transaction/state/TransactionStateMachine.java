@@ -27,6 +27,7 @@ import io.millrace.node.error.RequestError;
 import io.millrace.node.error.TransactionError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.protocol.standby.ClusterRole;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionState;
 import java.util.ArrayList;
@@ -41,6 +42,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The two-phase commit for the transactional ids of one partition (KIP-98, KIP-360, KIP-890).
@@ -168,6 +170,25 @@ public final class TransactionStateMachine
         return new Decision<>(takeChange(), reply, deferral);
     }
 
+    /** A demoted primary must be able to end its transactions. Partitions and groups refuse their writes. */
+    @Override
+    public boolean isAllowedIn(ClusterRole.Kind readOnlyRole, TransactionCommand command) {
+        return true;
+    }
+
+    /**
+     * A checkpoint has only the effects of committed transactions. Their producers start again in the other cluster.
+     */
+    @Override
+    public Stream<String> items() {
+        return Stream.empty();
+    }
+
+    @Override
+    public Stream<String> itemsChangedBy(String key, KeyedRecord<StoredTransactionRecord> record) {
+        return Stream.empty();
+    }
+
     private TransactionReply dispatch(TransactionCommand command) {
         String id = command.getId();
         return switch (command.getTypeCase()) {
@@ -192,7 +213,10 @@ public final class TransactionStateMachine
                         TransactionReply.newBuilder().setChecked(table.statusesOf(command.getCheckParticipations()));
                 yield confirmed("orphan-check", reply.build()); // a barrier needs a key, but changes no id
             }
-            case PAUSE_COMMITS_MILLIS -> confirmed("commit-pause", pauseCommits(command.getPauseCommitsMillis()));
+            case PAUSE_COMMITS_MILLIS -> {
+                TransactionReply reply = pauseCommits(command.getPauseId(), command.getPauseCommitsMillis());
+                yield command.getPauseId().isEmpty() ? confirmed("commit-pause", reply) : reply;
+            }
             case TYPE_NOT_SET -> rejected(CommonMessages.UNKNOWN_COMMAND);
         };
     }
@@ -401,8 +425,12 @@ public final class TransactionStateMachine
     private void sendMarkers(String id, TransactionMetadata state) {
         StoredTransaction decided = state.transaction();
         ProducerIdentity sender = ProducerIdentity.of(decided.getProducer());
-        var marker =
-                new TransactionMarker(sender.producerId(), sender.epoch(), decided.getNumber(), state.isCommitting());
+        var marker = new TransactionMarker(
+                sender.producerId(),
+                sender.epoch(),
+                decided.getNumber(),
+                state.isCommitting(),
+                !state.participants().groups().isEmpty());
         if (marker.commit()) {
             pause.onCommitStarted();
         }
@@ -435,7 +463,7 @@ public final class TransactionStateMachine
             unmarked.remove(id);
             store(id, state.completed());
             if (rest.marker().commit()) {
-                pause.onCommitCompleted(nowMillis).ifPresent(completions::add);
+                completions.addAll(pause.onCommitCompleted(nowMillis));
             }
             resumeWaiters(id);
         }
@@ -448,9 +476,9 @@ public final class TransactionStateMachine
         }
     }
 
-    private TransactionReply pauseCommits(int durationMillis) {
-        deferral = pause.set(durationMillis, nowMillis);
-        if (durationMillis == 0) {
+    private TransactionReply pauseCommits(String pauseId, int durationMillis) {
+        deferral = pause.set(pauseId, durationMillis, nowMillis);
+        if (!pause.isActive(nowMillis)) {
             resumeWaiters(CommitPause.WAITING_COMMITS);
         }
         return pause.version();

@@ -17,6 +17,7 @@ import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.DeliveryError;
 import io.millrace.node.security.RunAs;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.standby.ClusterRole.Kind;
 import io.millrace.protocol.v1.Route;
 import java.util.Collections;
@@ -245,7 +246,11 @@ class RouteStateMachineTest {
     /** Ends the step of partition 0 of a route from topic 1 to topic 2. */
     private StateChange<?, ?> endStep(String name, StepResult result) {
         var step = new RouteEffect.Step(
-                RouteEffect.Step.Kind.SCAN, name, route(1, 2, RunAs.NONE), Progress.getDefaultInstance());
+                RouteEffect.Step.Kind.SCAN,
+                name,
+                route(1, 2, RunAs.NONE),
+                Progress.getDefaultInstance(),
+                OffsetGaps.NONE);
         return machine.effectEnded(new RouteEffect.StepEnded(step, result), 0);
     }
 

@@ -53,7 +53,6 @@ class SchemaStateMachineTest {
         machine.metadataChanged(Roles.of(Kind.DEMOTED, 0), 0);
         machine.metadataChanged(Roles.of(Kind.PRIMARY, 2), 0);
         assertThat(register(schema("a", "z"))).isEqualTo("v2 id2000001");
-        assertThat(load(checkpoint(machine)).sealedVersion()).isEqualTo(Roles.VERSION);
     }
 
     @Test

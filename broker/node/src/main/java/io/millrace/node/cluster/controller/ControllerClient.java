@@ -24,12 +24,14 @@ import io.millrace.node.error.ClusterError;
 import io.millrace.node.error.RequestError;
 import io.millrace.node.error.SecurityError;
 import io.millrace.node.error.TopicError;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.standby.ClusterRole;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.UUID;
@@ -279,6 +281,16 @@ public final class ControllerClient {
                         (millis, replyTo) -> new ControllerCommand.SetVoter(brokerId, voter, millis, replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
+    }
+
+    /** Replaces the offset gaps of a topic, which are keyed by partition number. */
+    public CompletionStage<?> setOffsetGaps(
+            String topic, long topicId, NavigableMap<Integer, OffsetGaps> gaps, Duration timeout) {
+        return ask(
+                        topic,
+                        timeout,
+                        (millis, replyTo) -> new ControllerCommand.SetOffsetGaps(topic, topicId, gaps, millis, replyTo))
+                .thenApply(reply -> expect(ControllerReply.Changed.class, topic, reply));
     }
 
     /** Changes the cluster's role. Completes with false if another change has come first. */

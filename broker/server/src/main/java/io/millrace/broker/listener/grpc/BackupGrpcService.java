@@ -2,10 +2,12 @@ package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
 import io.millrace.protocol.v1.BackupServicePowerApi;
+import io.millrace.protocol.v1.Checkpoint;
 import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;
 import io.millrace.protocol.v1.ExportUsersRequest;
 import io.millrace.protocol.v1.ExportUsersResponse;
+import io.millrace.protocol.v1.GroupTimeouts;
 import io.millrace.protocol.v1.ImportStateResponse;
 import io.millrace.protocol.v1.PauseCommitsRequest;
 import io.millrace.protocol.v1.PauseCommitsResponse;
@@ -13,6 +15,8 @@ import io.millrace.protocol.v1.Route;
 import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.ShareGroupBackup;
 import io.millrace.protocol.v1.StateItem;
+import io.millrace.protocol.v1.TakeCheckpointRequest;
+import io.millrace.protocol.v1.TopicGaps;
 import io.millrace.protocol.v1.UserBackup;
 import io.millrace.requests.Apis;
 import java.util.concurrent.CompletionStage;
@@ -59,6 +63,21 @@ final class BackupGrpcService implements BackupServicePowerApi {
     @Override
     public CompletionStage<PauseCommitsResponse> pauseCommits(PauseCommitsRequest request, Metadata metadata) {
         return apis.transactions().pauseCommits(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<Checkpoint> takeCheckpoint(TakeCheckpointRequest request, Metadata metadata) {
+        return apis.stateCopies().takeCheckpoint(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ImportStateResponse> importOffsetGaps(TopicGaps request, Metadata metadata) {
+        return apis.stateCopies().importOffsetGaps(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ImportStateResponse> importGroupTimeouts(GroupTimeouts request, Metadata metadata) {
+        return apis.stateCopies().importGroupTimeouts(request, CallContexts.of(metadata));
     }
 
     @Override

@@ -28,9 +28,8 @@ const Copier = ({ progress, reportAgeMillis }) => html`
       <${Warnings} of=${progress.problems} />
       <${Facts} of=${{
         'Lag in records': count(progress.lagRecords),
-        'Lag in time': progress.caughtUp ? duration(progress.lagMillis) : 'Not caught up yet',
+        'Age of the checkpoint': progress.caughtUp ? duration(progress.lagMillis) : 'Not caught up yet',
         'Last contact': `${duration(progress.contactAgeMillis)} ago`,
-        'Age of the copied state': duration(progress.stateAgeMillis),
       }} />
       <${Table} rows=${progress.partitions.filter(one => one.sourceEnd > one.copiedEnd)} id=${nameOf} columns=${[
         ['Partition', nameOf, (_, one) => partitionLink(one)],

@@ -7,34 +7,29 @@ import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.StatusTranslator;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.protobuf.QuotaConversions;
 import io.millrace.protocol.v1.BackupServiceGrpc;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;
-import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.GroupServiceGrpc;
-import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
-import io.millrace.protocol.v1.PauseCommitsRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.StateEntry;
 import io.millrace.protocol.v1.StateItem;
+import io.millrace.protocol.v1.TakeCheckpointRequest;
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
-import java.util.stream.IntStream;
 
 /** The implementation of {@link BackupAdmin}. Every request that it sends is safe to retry. */
 public final class DefaultBackupAdmin implements BackupAdmin {
@@ -44,7 +39,17 @@ public final class DefaultBackupAdmin implements BackupAdmin {
     private final RetryingCaller caller;
     private final SecurityAdmin security;
 
-    public DefaultBackupAdmin(RetryingCaller caller, SecurityAdmin security) {
+    private final ClientSettings settings;
+    private final Fetcher fetcher;
+
+    /** A reader of any partition. */
+    public interface Fetcher {
+        CompletableFuture<FetchResponse> fetchUnthrottled(TopicPartition partition, long offset, FetchOptions options);
+    }
+
+    public DefaultBackupAdmin(RetryingCaller caller, SecurityAdmin security, ClientSettings settings, Fetcher fetcher) {
+        this.settings = settings;
+        this.fetcher = fetcher;
         this.caller = caller;
         this.security = security;
     }
@@ -64,83 +69,34 @@ public final class DefaultBackupAdmin implements BackupAdmin {
     }
 
     @Override
-    public Bytes fetchBatches(TopicPartition partition, long offset) {
-        var request = FetchRequest.newBuilder()
-                .setTopic(partition.topic())
-                .setPartition(partition.partition())
-                .setOffset(offset)
-                .setMaxBytes(FetchOptions.DEFAULT.bytesMax())
-                .setFormat(FetchRequest.Format.RECORD_BATCHES)
-                .setIsolation(Isolation.READ_UNCOMMITTED)
-                .setLinearizable(true);
-        return ByteStrings.toBytes(
-                call(MessageServiceGrpc.getFetchMethod(), request.build()).getRecordBatches());
+    public Bytes fetchBatches(TopicPartition partition, long topicId, long offset, FetchOptions options) {
+        var response = Futures.await(fetcher.fetchUnthrottled(partition, offset, options));
+        if (topicId != 0 && response.getTopicId() != topicId) {
+            throw new MillraceException(
+                    ErrorCode.UNKNOWN_TOPIC,
+                    "topic " + partition.topic() + " was deleted and created again",
+                    Map.of("topic", partition.topic()));
+        }
+        return ByteStrings.toBytes(response.getRecordBatches());
     }
 
+    /** One attempt gets the whole timeout, because each step of a checkpoint can wait for a leader. */
     @Override
-    public Optional<Map<TopicPartition, LogBounds>> exportSnapshot(Duration pauseMax, Consumer<Bytes> sink) {
-        StateExporter exporter = new StateExporter(caller, encoding(sink));
-        exporter.exportAllButOffsets();
-        exportQuotas(encoding(sink));
-        // A rehearsal wakes quiesced partitions, and avoids a useless pause if something is unavailable.
-        allBounds(exporter);
-        pauseCommits(Duration.ZERO);
-
-        Map<TopicPartition, LogBounds> bounds;
-        String before;
-        String after;
+    public Bytes takeCheckpoint(Bytes encoded) {
         try {
-            before = pauseCommits(pauseMax);
-            if (before.isEmpty()) {
-                return Optional.empty();
-            }
-            exporter.exportOffsets();
-            exporter.exportNewScheduled();
-            bounds = allBounds(exporter);
-        } finally {
-            after = pauseCommits(Duration.ZERO);
+            var request = TakeCheckpointRequest.parseFrom(encoded.asByteBuffer());
+            Duration timeout = settings.timeout().plusMillis(request.getPauseMillis());
+            var call = new RetryingCaller.Request<>(
+                    BackupServiceGrpc.getTakeCheckpointMethod(),
+                    request,
+                    RetryingCaller.Route.AnyBroker.ANY,
+                    true,
+                    timeout,
+                    timeout);
+            return Bytes.wrap(Futures.await(caller.call(call)).message().toByteArray());
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("the request is malformed", e);
         }
-        if (!before.equals(after)) {
-            return Optional.empty();
-        }
-        // The offsets may be past work that cancelled an exported message. A cancelled one may have a replacement.
-        exporter.exportCancellations();
-        exporter.exportNewScheduled();
-        return Optional.of(bounds);
-    }
-
-    private String pauseCommits(Duration duration) {
-        var request = PauseCommitsRequest.newBuilder().setDurationMillis(Math.toIntExact(duration.toMillis()));
-        return call(BackupServiceGrpc.getPauseCommitsMethod(), request.build()).getVersion();
-    }
-
-    private Map<TopicPartition, LogBounds> allBounds(StateExporter exporter) {
-        List<TopicPartition> partitions = exporter.topics().stream()
-                .filter(topic -> !TopicName.isInternal(topic.getName()))
-                .flatMap(topic -> IntStream.range(0, topic.getPartitionsCount())
-                        .mapToObj(number -> new TopicPartition(topic.getName(), number)))
-                .toList();
-        Map<TopicPartition, LogBounds> bounds = new HashMap<>();
-        StateExporter.readAll(partitions, this::lookUpBounds, bounds::put);
-        return bounds;
-    }
-
-    @Override
-    public void exportState(Consumer<Bytes> sink) {
-        StateExporter exporter = new StateExporter(caller, encoding(sink));
-        exporter.exportOffsets();
-        exporter.exportAllButOffsets();
-        exportQuotas(encoding(sink));
-    }
-
-    private static Consumer<StateEntry.Builder> encoding(Consumer<Bytes> sink) {
-        return entry -> sink.accept(Bytes.wrap(entry.build().toByteArray()));
-    }
-
-    private void exportQuotas(Consumer<StateEntry.Builder> entries) {
-        security.listAllQuotas()
-                .forEach((entity, quota) ->
-                        entries.accept(StateEntry.newBuilder().setQuota(QuotaConversions.toRequest(entity, quota))));
     }
 
     @Override
@@ -153,6 +109,8 @@ public final class DefaultBackupAdmin implements BackupAdmin {
         }
         switch (entry.getTypeCase()) {
             case OFFSETS -> commit(entry.getOffsets());
+            case GROUP_TIMEOUTS -> call(BackupServiceGrpc.getImportGroupTimeoutsMethod(), entry.getGroupTimeouts());
+            case GAPS -> call(BackupServiceGrpc.getImportOffsetGapsMethod(), entry.getGaps());
             case ROUTE -> call(BackupServiceGrpc.getImportRouteMethod(), entry.getRoute());
             case SCHEDULED -> call(BackupServiceGrpc.getImportScheduledMessagesMethod(), entry.getScheduled());
             case REVOCATION -> call(SecurityServiceGrpc.getRevokeCertificateMethod(), entry.getRevocation());
@@ -167,10 +125,14 @@ public final class DefaultBackupAdmin implements BackupAdmin {
                 return !response.getKeptExisting();
             }
             case USER -> {
-                return StateExporter.unless(
-                                ErrorCode.USER_ALREADY_EXISTS,
-                                caller.read(BackupServiceGrpc.getImportUserMethod(), entry.getUser()))
-                        .isPresent();
+                try {
+                    call(BackupServiceGrpc.getImportUserMethod(), entry.getUser());
+                } catch (MillraceException e) {
+                    if (e.errorCode() != ErrorCode.USER_ALREADY_EXISTS) {
+                        throw e;
+                    }
+                    return false;
+                }
             }
             case QUOTA -> {
                 if (security.listAllQuotas().containsKey(QuotaConversions.entity(entry.getQuota()))) {

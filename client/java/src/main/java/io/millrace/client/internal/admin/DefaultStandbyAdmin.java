@@ -78,13 +78,21 @@ public final class DefaultStandbyAdmin implements StandbyAdmin {
     @Override
     public Map<TopicPartition, LogBounds> seal(long roleVersion, List<SealTarget> targets) {
         Map<TopicPartition, LogBounds> bounds = new HashMap<>();
-        StateExporter.inPages(targets, SEALS_PER_REQUEST, page -> {
+        for (int from = 0; from < targets.size(); from += SEALS_PER_REQUEST) {
+            List<SealTarget> page = targets.subList(from, Math.min(targets.size(), from + SEALS_PER_REQUEST));
             var request = SealPartitionsRequest.newBuilder().setRoleVersion(roleVersion);
-            page.forEach(it -> request.addPartitionsBuilder()
-                    .setTopic(it.partition().topic())
-                    .setPartition(it.partition().partition())
-                    .setDiscardFrom(it.discardFrom())
-                    .setSkipTo(it.skipTo()));
+            for (SealTarget target : page) {
+                var added = request.addPartitionsBuilder()
+                        .setTopic(target.partition().topic())
+                        .setPartition(target.partition().partition())
+                        .setDiscardFrom(target.discardFrom())
+                        .setSkipTo(target.skipTo());
+                target.checkpointOffset().ifPresent(added::setCheckpointOffset);
+                target.discarded().forEach(it -> added.addDiscardedBuilder()
+                        .setFrom(it.from())
+                        .setUntil(it.until())
+                        .setProducerId(it.producerId()));
+            }
             var response = Futures.await(caller.read(StandbyServiceGrpc.getSealPartitionsMethod(), request.build()));
             for (int i = 0; i < page.size(); i++) {
                 var found = response.getPartitions(i);
@@ -92,7 +100,7 @@ public final class DefaultStandbyAdmin implements StandbyAdmin {
                         page.get(i).partition(),
                         new LogBounds(found.getStart(), found.getLastStable(), found.getHighWatermark()));
             }
-        });
+        }
         return bounds;
     }
 

@@ -6,6 +6,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.protocol.Bytes;
@@ -15,6 +16,7 @@ import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.ListOffsetsRequest;
@@ -38,10 +40,12 @@ public final class DefaultPartitionImporter implements PartitionImporter {
             .withIsolationLevel(IsolationLevel.READ_UNCOMMITTED);
 
     private final TopicPartition partition;
+    private final long roleVersion;
     private final DefaultPartitionReader reader;
 
     /** Creates an importer, which sends no request until it is used. */
-    public DefaultPartitionImporter(DefaultPartitionReader reader) {
+    public DefaultPartitionImporter(DefaultPartitionReader reader, long roleVersion) {
+        this.roleVersion = roleVersion;
         this.partition = reader.partition();
         this.reader = reader;
     }
@@ -80,7 +84,7 @@ public final class DefaultPartitionImporter implements PartitionImporter {
             List<RecordBatch> batches = batches(base, records.subList(sent, until), codecs.subList(sent, until), end);
             int count = batches.stream().mapToInt(RecordBatch::recordCount).sum();
             try {
-                send(batches);
+                send(batches, /* isStoredForm= */ false);
                 sent += count;
                 base = batches.get(batches.size() - 1).nextOffset();
             } catch (MillraceException e) {
@@ -90,6 +94,56 @@ public final class DefaultPartitionImporter implements PartitionImporter {
                 bytesMax /= 2; // The broker's limits are below the defaults.
             }
         }
+    }
+
+    @Override
+    public void appendBatches(long fromOffset, List<Bytes> stored, long nextOffset) {
+        List<RecordBatch> batches = consecutive(
+                fromOffset, stored.stream().map(it -> RecordBatch.at(it, 0)).toList(), nextOffset);
+        int countMax = BATCHES_MAX;
+        for (int sent = 0; sent < batches.size(); ) {
+            int until = sent + 1;
+            for (long bytes = batches.get(sent).sizeInBytes();
+                    until < Math.min(batches.size(), sent + countMax);
+                    until++) {
+                bytes += batches.get(until).sizeInBytes();
+                if (bytes > 2 * BATCH_BYTES
+                        || batches.get(until).nextOffset() - batches.get(sent).baseOffset() > Integer.MAX_VALUE) {
+                    break;
+                }
+            }
+            try {
+                send(batches.subList(sent, until), /* isStoredForm= */ true);
+                sent = until;
+            } catch (MillraceException e) {
+                if (e.errorCode() != ErrorCode.MESSAGE_TOO_LARGE || until - sent == 1) {
+                    throw e;
+                }
+                countMax = (until - sent) / 2; // The broker also limits the decompressed size.
+            }
+        }
+    }
+
+    /** Returns copies that cover a range. A short gap extends the batch before it, and others become empty batches. */
+    private static List<RecordBatch> consecutive(long from, List<RecordBatch> stored, long end) {
+        List<RecordBatch> copies = new ArrayList<>();
+        long base = from;
+        for (int i = 0; base < end; base = copies.get(copies.size() - 1).nextOffset()) {
+            long nextRecords = i < stored.size() ? stored.get(i).baseOffset() : end;
+            if (base < nextRecords) {
+                copies.add(batch(
+                        base, List.of(), Compression.NONE, base + Math.min(nextRecords - base, Integer.MAX_VALUE)));
+            } else {
+                RecordBatch batch = stored.get(i++);
+                long following = i < stored.size() ? stored.get(i).baseOffset() : end;
+                checkOrder(base + 1, batch.nextOffset());
+                checkOrder(batch.nextOffset(), following);
+                boolean isExtended =
+                        following - batch.nextOffset() <= TRAILING_GAP_MAX && following - base <= Integer.MAX_VALUE;
+                copies.add(RecordBatchFilter.copyForStandby(batch, base, isExtended ? following : batch.nextOffset()));
+            }
+        }
+        return copies;
     }
 
     private static void checkOrder(long lowest, long offset) {
@@ -146,18 +200,25 @@ public final class DefaultPartitionImporter implements PartitionImporter {
         return RecordBatch.at(Bytes.wrap(bytes), 0);
     }
 
-    private void send(List<RecordBatch> batches) {
+    /** Stored batches use the faster native connection. A standby of release 2.1.0 accepts imports only over gRPC. */
+    private void send(List<RecordBatch> batches, boolean isStoredForm) {
         List<ByteString> parts =
                 batches.stream().map(batch -> ByteStrings.wrap(batch.bytes())).toList();
+        var request = ProduceRequest.newBuilder()
+                .setTopic(partition.topic())
+                .setPartition(partition.partition())
+                .setPreserveOffsets(true)
+                .setRecordBatches(ByteString.copyFrom(parts));
         try {
-            call(
-                    MessageServiceGrpc.getProduceMethod(),
-                    ProduceRequest.newBuilder()
-                            .setTopic(partition.topic())
-                            .setPartition(partition.partition())
-                            .setPreserveOffsets(true)
-                            .setRecordBatches(ByteString.copyFrom(parts))
-                            .build());
+            if (isStoredForm) {
+                Futures.await(reader.call(
+                        ConnectionPool::produce,
+                        request.setRoleVersion(roleVersion).build(),
+                        reader.leader(),
+                        Duration.ZERO));
+            } else {
+                call(MessageServiceGrpc.getProduceMethod(), request.build());
+            }
         } catch (MillraceException e) {
             if (!"base_offset".equals(e.metadata().get("field"))
                     || !batches.stream().allMatch(this::isStored)) {
@@ -171,7 +232,10 @@ public final class DefaultPartitionImporter implements PartitionImporter {
         if (endOffset() < batch.nextOffset()) {
             return false;
         }
-        ByteString fetched = Futures.await(reader.fetchEncoded(batch.baseOffset(), ONE_BATCH))
+        ByteString fetched = Futures.await(
+                        roleVersion == 0
+                                ? reader.fetchEncoded(batch.baseOffset(), ONE_BATCH)
+                                : reader.fetchUnthrottled(batch.baseOffset(), ONE_BATCH))
                 .getRecordBatches();
         for (RecordBatch stored : RecordBatches.iterate(Bytes.wrap(fetched.toByteArray()))) {
             if (stored.baseOffset() == batch.baseOffset()) {

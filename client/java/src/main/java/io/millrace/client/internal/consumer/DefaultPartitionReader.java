@@ -79,8 +79,16 @@ public final class DefaultPartitionReader implements PartitionReader {
 
     /** Fetches undecoded batches. The future may complete on an I/O thread, so dependent stages must be quick. */
     CompletableFuture<FetchResponse> fetchEncoded(long offset, FetchOptions options) {
-        FetchRequest request = FetchRequest.newBuilder()
-                .setTopic(partition.topic())
+        return send(FetchRequest.newBuilder(), offset, options);
+    }
+
+    /** Fetches undecoded batches without a quota, which needs a super user. */
+    public CompletableFuture<FetchResponse> fetchUnthrottled(long offset, FetchOptions options) {
+        return send(FetchRequest.newBuilder().setUnthrottled(true), offset, options);
+    }
+
+    private CompletableFuture<FetchResponse> send(FetchRequest.Builder builder, long offset, FetchOptions options) {
+        FetchRequest request = builder.setTopic(partition.topic())
                 .setPartition(partition.partition())
                 .setOffset(offset)
                 .setMaxBytes(options.bytesMax())

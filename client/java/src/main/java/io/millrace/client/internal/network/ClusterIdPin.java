@@ -45,6 +45,11 @@ public final class ClusterIdPin implements ClientInterceptor {
         this.pinned = new AtomicReference<>(expected);
     }
 
+    /** Returns the version of the cluster's role that a standby's copier holds, or 0. */
+    public long roleVersion() {
+        return roleVersion;
+    }
+
     /** Returns the pinned id, or an empty string if no broker has responded yet. */
     String clusterId() {
         return Objects.requireNonNull(pinned.get());

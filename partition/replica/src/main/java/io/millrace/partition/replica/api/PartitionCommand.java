@@ -6,8 +6,11 @@ import io.millrace.common.serialization.SerialName;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.produce.ContentHashes;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.model.Payload;
+import java.util.List;
+import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 
@@ -246,8 +249,20 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      */
     @SerialName("partition.seal")
     record SealPartition(
-            long requestId, long roleVersion, long discardFrom, long skipTo, ActorRef<PartitionReply> replyTo)
-            implements PartitionCommand, JacksonSerializable {}
+            long requestId,
+            long roleVersion,
+            long discardFrom,
+            long skipTo,
+            List<DiscardedRange> discarded,
+            OptionalLong checkpointOffset,
+            ActorRef<PartitionReply> replyTo)
+            implements PartitionCommand, JacksonSerializable {
+        public SealPartition {
+            // A broker of release 2.1.0 omits both.
+            discarded = Objects.requireNonNullElse(discarded, List.of());
+            checkpointOffset = Objects.requireNonNullElse(checkpointOffset, OptionalLong.empty());
+        }
+    }
 
     /** Commands that only a coordinator on the replica's own broker may send. */
     sealed interface Local extends PartitionCommand permits ProduceInTerm, DeleteRecordsBefore {}

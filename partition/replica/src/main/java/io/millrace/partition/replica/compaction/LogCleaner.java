@@ -256,6 +256,6 @@ public final class LogCleaner {
     private boolean visit(Frame frame, FrameVisitor visitor) throws IOException {
         control.onProgress(frame.batch().sizeInBytes());
         return visitor.visit(
-                new Frame(CommittedBatches.withoutDiscarded(frame.batch(), plan.seal()), frame.tombstoneMillis()));
+                new Frame(RecordBatchFilter.without(frame.batch(), plan.seal().discarded()), frame.tombstoneMillis()));
     }
 }

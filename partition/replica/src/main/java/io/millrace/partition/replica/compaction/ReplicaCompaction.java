@@ -122,7 +122,8 @@ public final class ReplicaCompaction {
             await(check.scheduler().delete(log, unneededOffset));
         } else {
             long stableIndex = Math.min(files.stableIndex(), replica.quorumFlushedIndex());
-            long stableOffset = updateFlushedStableOffset();
+            long stableOffset =
+                    Math.min(updateFlushedStableOffset(), replica.seal().checkpointOffset());
             replica.compactionPolicy()
                     .map(policy -> disk.space() == DiskSpace.NORMAL ? policy : policy.withoutDirtyRatio())
                     .flatMap(policy -> CleaningPlan.of(

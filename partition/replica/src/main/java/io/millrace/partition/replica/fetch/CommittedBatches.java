@@ -5,6 +5,7 @@ import io.millrace.partition.producer.Seal;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.replica.api.AbortedTransaction;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.raft.log.LogSlice;
@@ -61,25 +62,23 @@ public final class CommittedBatches {
         return join(kept);
     }
 
-    /** Returns whether a slice, which may be in files, overlaps the offsets that a failback has discarded. */
+    /** Returns whether a slice, which may be in files, overlaps the offsets that a switch has discarded. */
     public static boolean hasDiscarded(LogSlice slice, Seal seal) {
         return !seal.discarded().isEmpty() && !slice.isEmpty() && seal.discards(slice.baseOffset(), slice.nextOffset());
     }
 
     /** Removes the discarded records from batches in memory. Empty batches stay, so that a consumer advances. */
     public static LogSlice withoutDiscarded(LogSlice slice, Seal seal) {
-        return hasDiscarded(slice, seal)
-                ? join(slice.batches().stream()
-                        .map(batch -> withoutDiscarded(batch, seal))
-                        .toList())
-                : slice;
+        return hasDiscarded(slice, seal) ? without(slice, seal.discarded()) : slice;
     }
 
-    /** Removes the discarded records of a batch. Markers stay, because they can end an earlier transaction. */
-    public static RecordBatch withoutDiscarded(RecordBatch batch, Seal seal) {
-        return batch.isControl() || !seal.discards(batch.baseOffset(), batch.nextOffset())
-                ? batch
-                : RecordBatchFilter.retain(batch, record -> !seal.discards(record.offset(), record.offset() + 1));
+    /** Like {@link #withoutDiscarded}, for the ranges of a remote log. */
+    public static LogSlice without(LogSlice slice, List<DiscardedRange> discarded) {
+        return discarded.isEmpty()
+                ? slice
+                : join(slice.batches().stream()
+                        .map(batch -> RecordBatchFilter.without(batch, discarded))
+                        .toList());
     }
 
     private static LogSlice join(List<RecordBatch> kept) {

@@ -23,7 +23,9 @@ import io.millrace.partition.replica.remote.DamagedObjectException;
 import io.millrace.partition.replica.remote.RemoteLog;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.OffsetGaps;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.raft.log.FileSlice;
 import io.millrace.raft.log.LogCorruption;
 import io.millrace.raft.log.LogOffsets;
@@ -33,6 +35,7 @@ import io.millrace.raft.log.cache.ReplicaLog;
 import io.millrace.raft.message.ReadOutcome;
 import io.millrace.raft.model.Entry;
 import io.millrace.raft.model.EntryType;
+import io.millrace.raft.model.Payload;
 import io.millrace.raft.transport.PeerMessaging;
 import java.time.Duration;
 import java.util.List;
@@ -78,6 +81,11 @@ public final class ReadHandler {
 
         /** Returns the first readable offset. It is not tied to the first offset in {@link #log()}. */
         long logStartOffset();
+
+        /** Returns the offsets that failovers and recoveries have skipped. */
+        OffsetGaps gaps();
+
+        long term();
 
         /** Returns false after a start, until the replica has learned the commit index and replayed the log up to it. */
         boolean isLogStartOffsetKnown();
@@ -403,7 +411,7 @@ public final class ReadHandler {
         GetOffsets get = search.get();
         if (found.filter(at -> at.offset() < replica.logStartOffset()).isPresent()) {
             serve(get); // the record was deleted during the search
-        } else if (found.filter(at -> load.seal().discards(at.offset(), at.offset() + 1))
+        } else if (found.filter(at -> load.seal().skipDiscarded(at.offset()) > at.offset())
                 .isPresent()) {
             serve(get, load.seal().skipDiscarded(found.orElseThrow().offset()));
         } else if (found.isEmpty() && !replica.isServing()) {
@@ -477,6 +485,21 @@ public final class ReadHandler {
                 get.requestId(), start, Math.max(highWatermark, start), Math.max(stable, start), found);
     }
 
+    /**
+     * Retention has deleted only a gap, so an error would reset a consumer that has missed nothing. If no record
+     * follows, a batch without records moves the consumer to the start of the log.
+     */
+    private void serveAfterDeletedGap(Fetch fetch, long earliest) {
+        if (earliest < endOffset(fetch)) {
+            serve(fetch.at(earliest));
+        } else {
+            byte[] batch = RecordBatchFilter.gap(earliest - 1, 1, replica.term())
+                    .bytes()
+                    .toByteArray();
+            delayOrRespond(fetch, LogSlice.of(Payload.wrap(batch)));
+        }
+    }
+
     private void serve(Fetch fetch) {
         long earliest = replica.logStartOffset();
         // A Kafka client that comes from the leader can be ahead of the commit index here. It waits, because it would
@@ -484,11 +507,16 @@ public final class ReadHandler {
         long latest = fetch.mode().kafkaClient() && !replica.isServing()
                 ? replica.offsets().logEndOffset()
                 : replica.offsets().highWatermark();
-        if (!replica.isServing()
+        if (fetch.offset() < earliest
+                && replica.isLogStartOffsetKnown()
+                && replica.gaps().skip(fetch.offset()) >= earliest) {
+            serveAfterDeletedGap(fetch, earliest);
+        } else if (!replica.isServing()
                 && (fetch.offset() < earliest || fetch.offset() > latest || !replica.isLogStartOffsetKnown())) {
             reject(fetch); // the leader may have this offset
         } else if (fetch.offset() > latest && !fetch.mode().linearizable()) {
             read(fetch.linearizable()); // a newer leader may have this offset
+
         } else if (fetch.offset() < earliest || fetch.offset() > latest) {
             respond(fetch, new PartitionReply.OffsetOutOfRange(fetch.requestId(), earliest, latest));
         } else if (fetch.offset() >= endOffset(fetch)) {

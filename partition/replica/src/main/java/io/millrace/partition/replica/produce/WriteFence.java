@@ -4,8 +4,11 @@ import io.millrace.partition.metrics.PublishedOffsets;
 import io.millrace.partition.producer.Seal;
 import io.millrace.partition.replica.api.PartitionCommand.SealPartition;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.standby.ClusterRole;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -39,8 +42,11 @@ final class WriteFence {
                 || pending.size() >= PENDING_MAX) {
             return Optional.empty();
         }
-        var discarded = new Seal.Range(request.discardFrom(), request.skipTo());
-        pending.add(new Pending(latest().next(request.roleVersion(), discarded, logStartOffset), request));
+        List<DiscardedRange> discarded = new ArrayList<>(request.discarded());
+        discarded.add(new DiscardedRange(request.discardFrom(), request.skipTo()));
+        long checkpointOffset = request.checkpointOffset().orElse(Seal.NO_CHECKPOINT);
+        pending.add(new Pending(
+                latest().next(request.roleVersion(), checkpointOffset, discarded, logStartOffset), request));
         return Optional.of(latest());
     }
 

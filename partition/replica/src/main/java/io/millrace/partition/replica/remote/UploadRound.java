@@ -3,7 +3,9 @@ package io.millrace.partition.replica.remote;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.api.FutureTimestamps;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.raft.log.Retention;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param localOnlyBytes a lower bound on the size of the log after the end of {@code base}
  * @param nowMillis the cluster's time for retention, or 0 if it is unknown
  * @param sweep whether to look for orphaned objects after the commit
+ * @param discarded the records that a restore from the store must not return
  */
 public record UploadRound(
         Generation generation,
@@ -26,4 +29,5 @@ public record UploadRound(
         FutureTimestamps future,
         long localOnlyBytes,
         long nowMillis,
-        boolean sweep) {}
+        boolean sweep,
+        List<DiscardedRange> discarded) {}

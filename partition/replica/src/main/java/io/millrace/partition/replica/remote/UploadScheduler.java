@@ -4,6 +4,7 @@ import io.millrace.common.pacing.Backoff;
 import io.millrace.partition.producer.Generation;
 import io.millrace.partition.producer.ManifestPointer;
 import io.millrace.partition.replica.api.FutureTimestamps;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.raft.log.Retention;
 import io.millrace.raft.log.segment.SegmentSummary;
 import java.time.Duration;
@@ -77,6 +78,7 @@ public final class UploadScheduler {
     private Duration retryDelay = Duration.ZERO;
     private boolean isManifestStale;
     private FutureTimestamps future = FutureTimestamps.NONE;
+    private List<DiscardedRange> discarded = List.of();
 
     public UploadScheduler(long term, long lastStableOffset, long monotonicMillis) {
         this.term = term;
@@ -129,7 +131,8 @@ public final class UploadScheduler {
                 future,
                 log.localOnlyBytes(),
                 nowMillis,
-                sweeps));
+                sweeps,
+                discarded));
     }
 
     private boolean hasExpired(ManifestPointer base, LogState log, Retention retention, long nowMillis) {
@@ -141,6 +144,14 @@ public final class UploadScheduler {
 
     public void setFutureTimestamps(FutureTimestamps value) {
         future = value;
+    }
+
+    /** Sets the ranges that the manifest must hide. A change requests a round. */
+    public void setDiscarded(List<DiscardedRange> ranges) {
+        if (!ranges.equals(discarded)) {
+            discarded = ranges;
+            requestRound();
+        }
     }
 
     /** Requests a round, because the topic's settings have changed, or there is something to copy or repair. */

@@ -17,6 +17,7 @@ import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.routing.ReplicaId;
 import io.millrace.partition.routing.ReplicaMessage;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.raft.RaftFixtures;
 import io.millrace.raft.log.LogSlice;
 import io.millrace.raft.log.cache.OffsetAndTimestamp;
@@ -108,7 +109,8 @@ class ReplicaSerializerTest {
                 new PartitionReply.RemoteReadFailed(2, true, "missing"),
                 new PartitionReply.Fenced(2),
                 new PartitionReply.ProducerStateFull(2),
-                new PartitionCommand.SealPartition(1, 2, 3, 4, replies.getRef()),
+                new PartitionCommand.SealPartition(
+                        1, 2, 3, 4, List.of(new DiscardedRange(1, 2, 7)), OptionalLong.of(5), replies.getRef()),
                 new PartitionReply.ReplicaFailed(1, "kaputt: ü"));
     }
 

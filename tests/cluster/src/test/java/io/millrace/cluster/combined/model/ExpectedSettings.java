@@ -16,9 +16,6 @@ final class ExpectedSettings {
     /** How long a broker that was cut off may still apply a setting that has been changed. */
     private static final long STALE_MICROS = 15_000_000;
 
-    /** A copy of a topic may spell out these built-in defaults, so that those of its new cluster cannot remove records. */
-    private static final Map<String, String> PINNED = Map.of("cleanup.policy", "delete", "flush.policy", "commit");
-
     /** A period in which a topic may have had these effective settings. */
     private record Period(long from, long until, Map<String, String> settings) {}
 
@@ -86,19 +83,11 @@ final class ExpectedSettings {
         return inherited;
     }
 
-    private Described withoutPinned(Described topic) {
-        Map<String, String> own = new TreeMap<>(topic.settings());
-        if (view.movesAfter(0) > 0) {
-            own.entrySet().removeAll(PINNED.entrySet());
-        }
-        return new Described(topic.topic(), own, topic.inherited(), topic.partitions());
-    }
-
     private Optional<String> mismatchOf(Timed<Described> timed) {
         return lastChange(timed.event().topic(), timed.at())
                 .map(change -> new Described(
                         change.topic(), change.settings(), inheritedBy(change, timed.at()), change.partitions()))
-                .filter(expected -> !expected.equals(withoutPinned(timed.event())))
+                .filter(expected -> !expected.equals(timed.event()))
                 .map(expected -> "expected " + expected + ", but got " + timed.event());
     }
 

@@ -48,10 +48,8 @@ final class View {
     }
 
     private boolean hasSurvived(Timed<Event> timed) {
-        // A promotion loses only the commits of groups, which the read-only old primary still accepts.
-        return undoneBy(timed.at())
-                        .filter(kind -> kind != SwitchKind.PROMOTE || timed.event() instanceof Committed)
-                        .isEmpty()
+
+        return undoneBy(timed.at()).filter(kind -> kind != SwitchKind.PROMOTE).isEmpty()
                 && positionOf(timed.event())
                         .filter(position -> isRecreatedAfter(position.topic(), timed.at()))
                         .isEmpty();

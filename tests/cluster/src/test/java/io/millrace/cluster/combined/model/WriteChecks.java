@@ -79,7 +79,7 @@ final class WriteChecks {
 
     private void checkNotRepeated(Timed<Write> timed) {
         long moves = view.movesAfter(timed.at());
-        // A failover can keep a copy and lose its original, which a replay then returns.
+        // A failover can keep a routed copy and lose its original, which a replay then returns.
         long replayed = isReplayedAfter(timed.at()) ? 1 : 0;
         long originals = isScheduled(timed.event()) ? 1 + moves + replayed : 1;
         for (Origin origin : Origin.values()) {
@@ -87,7 +87,7 @@ final class WriteChecks {
                     switch (origin) {
                         case WRITER -> originals;
                         case ROUTE -> originals * (1 + moves) + replayed;
-                        case PIPELINE -> originals + replayed + (view.isRecoveredAfter(timed.at()) ? 1 : 0);
+                        case PIPELINE -> originals + (view.isRecoveredAfter(timed.at()) ? 1 : 0);
                     };
             List<Entry> found = log.entriesOf(timed.event(), origin);
             if (found.size() > allowed) {

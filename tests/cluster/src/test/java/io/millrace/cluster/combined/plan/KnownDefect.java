@@ -14,16 +14,6 @@ import java.util.stream.Stream;
  */
 public record KnownDefect(String description, Rule rule, Set<Feature> combination) {
     public static final List<KnownDefect> ALL = List.of(
-            of("an offset gap counts as lag and as loss", Rule.LAG, Feature.FAILOVER),
-            of("an offset gap counts as lag and as loss", Rule.LAG, Feature.RECOVER),
-            of("a standby turns defaults into overrides", Rule.SETTINGS, Feature.PROMOTE),
-            of("a standby turns defaults into overrides", Rule.SETTINGS, Feature.FAILOVER),
-            of("a restore turns defaults into overrides", Rule.SETTINGS, Feature.RESTORE, Feature.CLUSTER_DEFAULTS),
-            of("promote fails while the object store is down", Rule.STORE_INDEPENDENCE, Feature.STORE_OUTAGE),
-            of("a failover splits transactions", Rule.ATOMICITY, Feature.FAILOVER),
-            of("a failover repeats the output of a pipeline", Rule.EXACTLY_ONCE, Feature.FAILOVER, Feature.PIPELINE),
-            of("a standby lacks the lanes of a queue", Rule.QUEUE_REPEAT, Feature.PROMOTE),
-            of("a standby lacks the lanes of a queue", Rule.QUEUE_REPEAT, Feature.FAILOVER),
             of("last retries go before all other jobs", Rule.FAIRNESS, Feature.RETRIES, Feature.BURSTS),
             of("a priority from a header has no effect", Rule.FAIRNESS, Feature.PRIORITY_FROM_HEADER),
             of("waiting retries fill a queue's memory", Rule.QUEUE_PROGRESS, Feature.LONG_BACKOFF, Feature.BURSTS),

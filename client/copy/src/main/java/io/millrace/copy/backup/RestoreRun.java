@@ -1,0 +1,545 @@
+package io.millrace.copy.backup;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.RouteDescription;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.copy.CopyException;
+import io.millrace.copy.CopyListener;
+import io.millrace.copy.backup.Manifest.SavedLog;
+import io.millrace.copy.backup.Manifest.SavedTopic;
+import io.millrace.copy.backup.Manifest.StoredFile;
+import io.millrace.copy.checkpoint.CheckpointClient;
+import io.millrace.copy.checkpoint.StateFilter;
+import io.millrace.copy.schema.RegistrySnapshot;
+import io.millrace.copy.schema.SchemaImporter;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.OffsetGaps;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.QuotaConversions;
+import io.millrace.protocol.protobuf.StandbyConversions;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.ScheduledState;
+import io.millrace.protocol.v1.StateEntry;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One run of {@code backup restore}. It checks for conflicts, imports all logs, and then imports the state, because
+ * routes and scheduled messages write to the logs. It writes only to topics that it has created.
+ *
+ * <p>A failure affects only its topic or piece of state. The next run skips the steps in the {@link RestoreJournal}.
+ */
+public final class RestoreRun {
+    /** The settings that keep a topic from dropping records during the import. */
+    private static final Map<String, String> IMPORT_SETTINGS = Map.of(
+            "cleanup.policy",
+            "delete",
+            "retention.ms",
+            "unlimited",
+            "retention.bytes",
+            "unlimited",
+            "deduplication.window.ms",
+            "off");
+
+    /** @param replicationFactor 0 for each topic's own, as far as the cluster has brokers */
+    public record Options(
+            boolean allTopics, boolean security, long untilMillis, int replicationFactor, boolean applyRetention) {}
+
+    private interface Step {
+        void run() throws IOException;
+    }
+
+    private final MillraceClient client;
+    private final Admin admin;
+    private final BackupDirectory directory;
+    private final CopyListener listener;
+    private final TransferProgress progress;
+    private final Options options;
+    private final Map<TopicPartition, Long> ends = new HashMap<>();
+    private final Set<String> warned = new HashSet<>();
+    private final RestoreJournal journal;
+
+    /** The defaults for topics that the cluster has after the restore. */
+    private final Map<String, String> defaults = new HashMap<>();
+
+    private final Map<String, UUID> existingTopics = new HashMap<>();
+    private final Map<String, RouteDescription> existingRoutes = new HashMap<>();
+    private final Set<String> activeGroups = new HashSet<>();
+
+    /** The first problem of each subject, such as "topic orders". */
+    private final Map<String, String> failures = new TreeMap<>();
+
+    public RestoreRun(
+            MillraceClient client,
+            BackupDirectory directory,
+            CopyListener listener,
+            TransferProgress progress,
+            Options options,
+            RestoreJournal journal) {
+        this.client = client;
+        this.admin = client.admin();
+        this.directory = directory;
+        this.listener = listener;
+        this.progress = progress;
+        this.options = options;
+        this.journal = journal;
+    }
+
+    /** Fails if the restore would conflict with what the cluster has. Changes nothing. */
+    public void check(List<SavedTopic> topics, StoredFile state) throws IOException {
+        admin.listTopics(false).forEach(topic -> existingTopics.put(topic.name(), topic.uuid()));
+        boolean resumes = existingTopics.containsKey(journal.topic());
+        if (resumes) {
+            journal.load();
+            listener.onResult("resuming an earlier restore");
+        }
+        List<String> existing = topics.stream()
+                .map(SavedTopic::name)
+                .filter(name -> existingTopics.containsKey(name)
+                        && journal.result(step("create", name)).isEmpty())
+                .toList();
+        refuseIf(
+                !existing.isEmpty(),
+                "these topics already exist: " + String.join(", ", existing)
+                        + "; delete them, or select others with --topic");
+        for (SavedTopic topic : topics) {
+            for (int number = 0; number < topic.partitions().size(); number++) {
+                ends.put(
+                        new TopicPartition(topic.name(), number),
+                        topic.partitions().get(number).end());
+            }
+        }
+        client.routes().list().forEach(route -> existingRoutes.put(route.name(), route));
+        admin.listGroups().stream()
+                .filter(group -> group.members() > 0)
+                .forEach(group -> activeGroups.add(group.groupId()));
+        boolean secure = hasSecurity();
+        forEachEntry(state, entry -> {
+            conflict(entry).ifPresent(problem -> refuseIf(!resumes, problem));
+            refuseIf(
+                    !secure && (entry.hasUser() || entry.hasAcls()),
+                    "the backup has users or ACLs, but the cluster has no security; enable it, or use --skip-security");
+        });
+    }
+
+    private Optional<String> conflict(StateEntry entry) {
+        if (existingRoutes.containsKey(entry.getRoute().getName())) {
+            return Optional.of(subject(entry) + " already exists; delete it");
+        }
+        return activeGroups.contains(entry.getOffsets().getGroup())
+                ? Optional.of(subject(entry) + " has members; stop them")
+                : Optional.empty();
+    }
+
+    private boolean hasSecurity() {
+        try {
+            client.security().listUsers();
+            return true;
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.SECURITY_DISABLED) {
+                throw e;
+            }
+            return false;
+        }
+    }
+
+    private static void refuseIf(boolean conflict, String problem) {
+        if (conflict) {
+            throw new CopyException("nothing was restored, because " + problem);
+        }
+    }
+
+    public void run(List<SavedTopic> topics, Manifest.RestorePoint point, @Nullable StoredFile schemas)
+            throws IOException {
+        StoredFile state = point.state();
+        Map<String, String> addedDefaults = planDefaults(topics, point);
+        int brokers = (int) admin.listBrokers().stream()
+                .filter(broker -> !broker.draining())
+                .count();
+        forEachEntry(state, this::importDenyRules);
+        if (schemas != null) {
+            importSchemas(directory.readSchemas(schemas));
+        }
+        if (!existingTopics.containsKey(journal.topic())) {
+            admin.createTopic(journal.topic(), 1, Math.min(brokers, 3), IMPORT_SETTINGS);
+        }
+        for (SavedTopic topic : topics) {
+            int replicas = options.replicationFactor() > 0
+                    ? options.replicationFactor()
+                    : Math.min(brokers, topic.replicationFactor());
+            if (!existingTopics.containsKey(topic.name())) {
+                attempt("topic " + topic.name(), () -> create(topic, replicas));
+            }
+        }
+        // After the topics exist, because some defaults become overrides of each new topic.
+        if (!addedDefaults.isEmpty()) {
+            admin.alterBrokerConfig(OptionalInt.empty(), addedDefaults, List.of());
+        }
+        for (SavedTopic topic : topics) {
+            if (!hasFailed(topic.name())) {
+                attempt("topic " + topic.name(), () -> importTopic(topic));
+            }
+        }
+        // The state of a topic also waits for its dead-letter topic, because it would write there.
+        topics.stream()
+                .map(SavedTopic::name)
+                .filter(name -> hasFailed(name + ".dlq"))
+                .forEach(name -> warn("the positions, routes and scheduled messages of topic " + name + " wait for "
+                        + name + ".dlq; keep applications away from both topics"));
+        ends.keySet().removeIf(partition -> hasFailed(partition.topic()) || hasFailed(partition.topic() + ".dlq"));
+        // A backup of release 2.1.0 or earlier lists a message again if it was cancelled during the run.
+        Set<String> cancelled = new HashSet<>();
+        forEachEntry(state, entry -> entry.getScheduled().getMessagesList().stream()
+                .filter(it -> it.getState() == ScheduledState.SCHEDULED_STATE_CANCELLED)
+                .forEach(it -> cancelled.add(it.getId())));
+        forEachEntry(
+                state, entry -> splitOffsets(withoutMessages(entry, cancelled)).forEach(this::importOnce));
+        if (!failures.isEmpty()) {
+            failures.forEach((subject, problem) -> warn("cannot restore " + subject + ": " + problem));
+            throw new CopyException("the restore is incomplete: " + String.join(", ", failures.keySet())
+                    + " failed. Fix the causes, and repeat the command to resume");
+        }
+        admin.deleteTopic(journal.topic());
+    }
+
+    /** Returns the saved defaults to set. They must not change the cluster's own defaults, or any other topic. */
+    private Map<String, String> planDefaults(List<SavedTopic> topics, Manifest.RestorePoint point) {
+        defaults.putAll(new CheckpointClient(client).readTopics().getDefaultsMap());
+        Set<String> others = new HashSet<>(existingTopics.keySet());
+        topics.forEach(topic -> others.remove(topic.name()));
+        others.remove(journal.topic());
+        Map<String, String> added = new HashMap<>(Objects.requireNonNullElse(point.defaults(), Map.of()));
+        added.keySet().removeIf(key -> defaults.containsKey(key) || !options.allTopics() || !others.isEmpty());
+        defaults.putAll(added);
+        return added;
+    }
+
+    /** An inherited setting becomes an override only if this cluster has another default. */
+    private Map<String, String> overridesOf(SavedTopic topic) {
+        Map<String, String> settings = new HashMap<>(topic.settings());
+        if (defaults.getOrDefault("topic.cleanup.policy", "").contains("compact")) {
+            settings.putIfAbsent("cleanup.policy", "delete");
+        }
+        topic.inherited().forEach(name -> settings.remove(name, defaults.get("topic." + name)));
+        return settings;
+    }
+
+    private void importGaps(SavedTopic topic) {
+        SortedMap<Integer, OffsetGaps> gaps = new TreeMap<>(topic.gaps());
+        gaps.replaceAll(
+                (number, saved) -> saved.below(ends.getOrDefault(new TopicPartition(topic.name(), number), 0L)));
+        if (!gaps.isEmpty()) {
+            new CheckpointClient(client)
+                    .setGaps(topic.name(), admin.describeTopic(topic.name()).id(), StandbyConversions.toProto(gaps));
+        }
+    }
+
+    private void importSchemas(RegistrySnapshot saved) {
+        if (!options.allTopics()) {
+            saved.settings().remove("");
+        }
+        try {
+            var skipped = new SchemaImporter(client.schemas(), false).run(saved);
+            skipped.forEach(version -> warn(SchemaImporter.describeSkipped(version)));
+            listener.onResult("restored " + CopyListener.count(saved.schemas().size(), "schema"));
+        } catch (CopyException | MillraceException e) {
+            throw new CopyException("the restore stopped before the records: " + e.getMessage()
+                    + ". Fix the cause, use a new cluster, or add --skip-schemas if the topics need no schemas");
+        }
+    }
+
+    private void attempt(String subject, Step step) {
+        try {
+            step.run();
+        } catch (IOException | CopyException | MillraceException e) {
+            failures.putIfAbsent(subject, e instanceof IOException ? e.toString() : String.valueOf(e.getMessage()));
+            journal.put("failed", subject); // This ends the run if the whole cluster is unavailable.
+        }
+    }
+
+    private static StateEntry withoutMessages(StateEntry entry, Set<String> ids) {
+        if (!entry.hasScheduled()) {
+            return entry;
+        }
+        var kept = entry.getScheduled().toBuilder().clearMessages();
+        entry.getScheduled().getMessagesList().stream()
+                .filter(it -> !ids.contains(it.getId()))
+                .forEach(kept::addMessages);
+        return StateEntry.newBuilder().setScheduled(kept).build();
+    }
+
+    private boolean hasFailed(String topic) {
+        return failures.containsKey("topic " + topic);
+    }
+
+    /** Names a step by the topic's UUID, so that it is repeated after the operator has deleted the topic. */
+    private String step(String action, String topic) {
+        return action + " " + existingTopics.get(topic);
+    }
+
+    /** Separates the topics of a group, so that resuming one topic does not rewind the others. */
+    private static Stream<StateEntry> splitOffsets(StateEntry entry) {
+        if (!entry.hasOffsets()) {
+            return Stream.of(entry);
+        }
+        var byTopic = entry.getOffsets().getOffsetsList().stream().collect(Collectors.groupingBy(it -> it.getTopic()));
+        return byTopic.values().stream()
+                .map(offsets -> entry.getOffsets().toBuilder().clearOffsets().addAllOffsets(offsets))
+                .map(commit -> StateEntry.newBuilder().setOffsets(commit).build());
+    }
+
+    private void importOnce(StateEntry entry) {
+        if (entry.hasShareGroup() && failures.containsKey(subject(entry))) {
+            return; // Its cursors would pass the messages that are missing.
+        }
+        String name = Stream.of(
+                        entry.getOffsets().getOffsetsList().stream().map(it -> it.getTopic()),
+                        entry.getShareGroup().getCursorsList().stream().map(it -> it.getTopic()),
+                        entry.getShareGroup().getMessagesList().stream().map(it -> it.getTopic()),
+                        entry.getShareGroup().getLanesList().stream().map(it -> it.getTopic()),
+                        Stream.of(
+                                entry.getRoute().getSourceTopic(),
+                                entry.getRoute().getTargetTopic()),
+                        Stream.of(entry.getScheduled().getTopic()))
+                .flatMap(topics -> topics)
+                .distinct()
+                .reduce(RestoreJournal.hash(Bytes.wrap(entry.toByteArray())), this::step);
+        attempt(
+                subject(entry),
+                () -> journal.once(RestoreJournal.hash(Bytes.utf8(name)), () -> {
+                    if (!isExistingRoute(entry)) {
+                        conflict(entry).ifPresent(problem -> {
+                            throw new CopyException(problem);
+                        });
+                        if (entry.getShareGroup().getCursorsCount() > 0) {
+                            importPositions(entry);
+                        } else {
+                            importEntry(entry);
+                        }
+                    }
+                }));
+    }
+
+    /** Fails if a consumer has joined first, because the broker then ignores the saved positions and messages. */
+    private void importPositions(StateEntry entry) {
+        String group = entry.getShareGroup().getGroup();
+        Set<String> consumed = consumedTopics(group);
+        importEntry(entry);
+        Set<String> ignored = new TreeSet<>();
+        for (var cursor : entry.getShareGroup().getCursorsList()) {
+            String step = step("positions " + group, cursor.getTopic());
+            if (!consumed.contains(cursor.getTopic())) {
+                journal.once(step, () -> {});
+            } else if (journal.result(step).isEmpty()) {
+                ignored.add(cursor.getTopic());
+            }
+        }
+        if (!ignored.isEmpty()) {
+            throw new CopyException("it already has positions in " + String.join(", ", ignored)
+                    + ". To restore the saved ones, stop its consumers and delete these topics. To keep the current"
+                    + " ones, delete topic " + journal.topic() + " once nothing else fails");
+        }
+    }
+
+    private Set<String> consumedTopics(String group) {
+        try {
+            return client.queueAdmin().describeGroup(group).partitions().stream()
+                    .map(it -> it.partition().topic())
+                    .collect(Collectors.toSet());
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.UNKNOWN_GROUP) {
+                throw e;
+            }
+            return Set.of();
+        }
+    }
+
+    /** Returns whether an earlier run has created the route just before it was killed. */
+    private boolean isExistingRoute(StateEntry entry) {
+        RouteDescription route = existingRoutes.get(entry.getRoute().getName());
+        return route != null
+                && route.state() != RouteDescription.State.FAILED
+                && route.sourceTopic().equals(entry.getRoute().getSourceTopic())
+                && route.targetTopic().equals(entry.getRoute().getTargetTopic());
+    }
+
+    /** These precede the records, which the cluster's own ALLOW rules would otherwise expose during the restore. */
+    private void importDenyRules(StateEntry entry) {
+        StateEntry.Builder denials = StateEntry.newBuilder();
+        entry.getAcls().getAclsList().stream()
+                .filter(rule -> rule.getPermission() == AclBinding.Permission.DENY)
+                .forEach(rule -> denials.getAclsBuilder().addAcls(rule));
+        if (denials.hasAcls()) {
+            importEntry(denials.build());
+        } else if (entry.hasRevocation()) {
+            importEntry(entry);
+        }
+    }
+
+    private void create(SavedTopic topic, int replicas) {
+        Map<String, String> settings = overridesOf(topic);
+        settings.putAll(IMPORT_SETTINGS);
+        settings.remove("deduplication.window.records");
+        if (replicas < topic.replicationFactor()) {
+            warn("topic " + topic.name() + " gets the replication factor " + replicas + " instead of "
+                    + topic.replicationFactor());
+        }
+        if (Integer.parseInt(settings.getOrDefault("min.insync.replicas", "1")) > replicas) {
+            settings.put("min.insync.replicas", Integer.toString(replicas));
+            warn("topic " + topic.name() + " gets min.insync.replicas=" + replicas);
+        }
+        settings.remove("max.message.bytes");
+        settings.keySet().removeIf(name -> name.startsWith("remote.") || name.contains("schema.validation"));
+        existingTopics.put(
+                topic.name(),
+                admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings)
+                        .uuid());
+        journal.put(step("create", topic.name()), "");
+    }
+
+    /** Precedes the records, which may not fit on the disks. This cluster may have no object store. */
+    private void restoreTiering(SavedTopic topic) {
+        Map<String, String> settings = overridesOf(topic);
+        settings.keySet().removeIf(name -> !name.startsWith("remote.") || name.equals("remote.restore.source"));
+        if (!settings.isEmpty()) {
+            alterOrWarn(topic.name(), settings, "is not tiered");
+        }
+    }
+
+    private void importTopic(SavedTopic topic) throws IOException {
+        restoreTiering(topic);
+        long oldestMillis = Long.MAX_VALUE;
+        for (int number = 0; number < topic.partitions().size(); number++) {
+            TopicPartition partition = new TopicPartition(topic.name(), number);
+            SavedLog log = topic.partitions().get(number);
+            String step = step("import " + number, topic.name());
+            if (journal.result(step).isEmpty()) {
+                PartitionRestore restore =
+                        new PartitionRestore(client, partition, log, topic.defaultCodec(), progress, this::warn);
+                journal.put(step, restore.run(directory, options.untilMillis()) + " " + restore.oldestMillis());
+            }
+            String[] endAndOldest = journal.result(step).orElseThrow().split(" ", 2);
+            long end = Long.parseLong(endAndOldest[0]);
+            ends.put(partition, end);
+            oldestMillis = Math.min(oldestMillis, Long.parseLong(endAndOldest[1]));
+            if (topic.isCompacted() && end < log.end()) {
+                warn("topic " + topic.name() + " is compacted, so it may lack keys that were changed after --until");
+            }
+        }
+        journal.once(step("gaps", topic.name()), () -> importGaps(topic));
+        long oldestOfAll = oldestMillis;
+        journal.once(step("configure", topic.name()), () -> restoreSettings(topic, oldestOfAll));
+    }
+
+    private void alterOrWarn(String topic, Map<String, String> settings, String consequence) {
+        try {
+            admin.alterTopic(topic, settings, List.of());
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.INVALID_REQUEST) {
+                throw e;
+            }
+            warn("topic " + topic + " " + consequence + ": " + e.getMessage());
+        }
+    }
+
+    private void restoreSettings(SavedTopic topic, long oldestMillis) {
+        // The saved limit can be higher than this cluster allows, even if all records are small.
+        Optional.ofNullable(topic.settings().get("max.message.bytes"))
+                .ifPresent(value -> alterOrWarn(
+                        topic.name(), Map.of("max.message.bytes", value), "gets the default max.message.bytes"));
+        // Validation starts after the import, because records can be older than the setting.
+        topic.settings().forEach((name, value) -> {
+            if (name.contains("schema.validation")) {
+                alterOrWarn(topic.name(), Map.of(name, value), "does not get " + name);
+            }
+        });
+        Set<String> names = new HashSet<>(IMPORT_SETTINGS.keySet());
+        names.add("deduplication.window.records");
+        if (!options.applyRetention()
+                && oldestMillis != Long.MAX_VALUE
+                && topic.settings().getOrDefault("cleanup.policy", "delete").contains("delete")) {
+            long sizeBytes = admin.describeTopic(topic.name()).partitions().stream()
+                    .mapToLong(RestoreRun::sizeBytesMax)
+                    .reduce(0, Math::max);
+            withholdIfExceeded(
+                    topic, "retention.ms", "retention-time", System.currentTimeMillis() - oldestMillis, names);
+            withholdIfExceeded(topic, "retention.bytes", "max-storage-size", sizeBytes, names);
+        }
+        Map<String, String> settings = overridesOf(topic);
+        settings.keySet().retainAll(names);
+        names.removeAll(settings.keySet());
+        admin.alterTopic(topic.name(), settings, List.copyOf(names));
+    }
+
+    /** Returns an upper bound on the size that retention sees. Records that are in both tiers count twice. */
+    static long sizeBytesMax(TopicDescription.PartitionDescription partition) {
+        long remoteBytes = partition.remote().map(it -> it.sizeBytes()).orElse(0L);
+        return partition.sizeBytes().isPresent() ? partition.sizeBytes().getAsLong() + remoteBytes : Long.MAX_VALUE;
+    }
+
+    /** Removes a retention limit from {@code names} if it might delete restored records at once. */
+    private void withholdIfExceeded(
+            SavedTopic topic, String name, String brokerSetting, long actual, Set<String> names) {
+        String limit = topic.settings().get(name);
+        if (limit == null ? isLimited(brokerSetting) : actual > SavedTopic.limit(limit)) {
+            names.remove(name);
+            warn("topic " + topic.name() + " has " + name
+                    + "=unlimited, because its limit might delete restored records. To apply it: millrace topic alter "
+                    + topic.name() + (limit == null ? " --reset " + name : " --config " + name + "=" + limit));
+        }
+    }
+
+    private boolean isLimited(String brokerSetting) {
+        return admin.describeBrokerConfig(OptionalInt.empty()).settings().stream()
+                .noneMatch(it -> it.key().equals("millrace." + brokerSetting)
+                        && it.value().equals("unlimited"));
+    }
+
+    private void forEachEntry(StoredFile state, Consumer<StateEntry> action) throws IOException {
+        StateFilter filter = new StateFilter(ends, options.allTopics(), options.security(), this::warn);
+        directory.read(state, StateEntry.parser(), entry -> filter.apply(entry).ifPresent(action));
+    }
+
+    private void importEntry(StateEntry entry) {
+        if (!client.backups().importState(Bytes.wrap(entry.toByteArray()))) {
+            warn("kept the existing " + (entry.hasShareGroup() ? "settings or positions of " : "") + subject(entry));
+        }
+    }
+
+    private static String subject(StateEntry entry) {
+        return switch (entry.getTypeCase()) {
+            case OFFSETS -> "group " + entry.getOffsets().getGroup();
+            case SHARE_GROUP -> "share group " + entry.getShareGroup().getGroup();
+            case GROUP_TIMEOUTS -> "group " + entry.getGroupTimeouts().getGroup();
+            case ROUTE -> "route " + entry.getRoute().getName();
+            case SCHEDULED -> "scheduled messages of " + entry.getScheduled().getTopic();
+            case USER -> "user " + entry.getUser().getName();
+            case QUOTA -> "quota of " + QuotaConversions.entity(entry.getQuota());
+            default -> "access rules";
+        };
+    }
+
+    private void warn(String warning) {
+        if (warned.add(warning)) {
+            listener.onWarning(warning);
+        }
+    }
+}

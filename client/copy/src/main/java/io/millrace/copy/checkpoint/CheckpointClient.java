@@ -1,0 +1,138 @@
+package io.millrace.copy.checkpoint;
+
+import com.google.common.collect.Maps;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.BackupAdmin;
+import io.millrace.copy.Tasks;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.Checkpoint;
+import io.millrace.protocol.v1.Checkpoint.Topic;
+import io.millrace.protocol.v1.OffsetGap;
+import io.millrace.protocol.v1.StateEntry;
+import io.millrace.protocol.v1.StateItem;
+import io.millrace.protocol.v1.TakeCheckpointRequest;
+import io.millrace.protocol.v1.TopicGaps;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * The checkpoints and the items of one cluster. It keeps the items of the latest checkpoint, so that the next one
+ * transfers only those that have changed. Thread-safe, except that one thread at a time may take checkpoints.
+ */
+public final class CheckpointClient {
+    /** A coordinator that has not applied the latest metadata yet refuses at once, so a quick failure is repeated. */
+    private static final long RETRY_MILLIS = 1_000;
+
+    private final BackupAdmin backups;
+    private Map<Long, StateItem> itemsByVersion = Map.of();
+
+    public CheckpointClient(MillraceClient client) {
+        this.backups = client.backups();
+    }
+
+    /** Takes a checkpoint, which is incomplete if it lists anything as unavailable. A zero pause omits the pause. */
+    public Checkpoint take(Duration commitPauseMax) {
+        return take(TakeCheckpointRequest.newBuilder().setPauseMillis((int) commitPauseMax.toMillis()));
+    }
+
+    /** Returns a checkpoint without the offsets of the logs. */
+    public Checkpoint readState() {
+        return take(TakeCheckpointRequest.newBuilder().setOmitLogs(true));
+    }
+
+    /** Returns only the topics and the defaults. */
+    public Checkpoint readTopics() {
+        return call(TakeCheckpointRequest.newBuilder().setOmitLogs(true).setOmitItems(true));
+    }
+
+    private Checkpoint take(TakeCheckpointRequest.Builder request) {
+        for (long startedMillis = Tasks.nowMillis(); ; Tasks.sleep(RETRY_MILLIS / 20)) {
+            ByteBuffer known = ByteBuffer.allocate(itemsByVersion.size() * Long.BYTES);
+            itemsByVersion.keySet().forEach(known::putLong);
+            Checkpoint taken = call(request.setKnownVersions(ByteString.copyFrom(known.array())));
+            List<StateItem> items = taken.getItemsList().stream()
+                    .map(item -> itemsByVersion.getOrDefault(item.getVersion(), item))
+                    .sorted(Comparator.comparing(StateItem::getKind).thenComparing(StateItem::getName))
+                    .toList();
+            itemsByVersion = Maps.uniqueIndex(items, StateItem::getVersion);
+            if (taken.getUnavailableCount() == 0 || Tasks.nowMillis() - startedMillis > RETRY_MILLIS) {
+                return taken.toBuilder().clearItems().addAllItems(items).build();
+            }
+        }
+    }
+
+    /** Moves the ends of some topics and of their dead-letter topics to the present. The transactions stay the same. */
+    public Checkpoint withLaterEnds(Checkpoint checkpoint, Set<String> topics) {
+        if (topics.isEmpty()) {
+            return checkpoint;
+        }
+        Checkpoint later = call(TakeCheckpointRequest.newBuilder().setOmitItems(true));
+        Checkpoint.Builder result = checkpoint.toBuilder().addAllUnavailable(later.getUnavailableList());
+        Map<String, Topic.Builder> byId = Maps.uniqueIndex(result.getTopicsBuilderList(), Topic.Builder::getId);
+        for (Topic current : later.getTopicsList()) {
+            if (topics.contains(current.getName())
+                    || TopicName.deadLetterSource(current.getName())
+                            .filter(topics::contains)
+                            .isPresent()) {
+                Topic.Builder topic = byId.get(current.getId());
+                if (topic == null) {
+                    result.addUnavailable("topic " + current.getName() + " was created during the checkpoint");
+                }
+                for (int i = 0; topic != null && i < topic.getPartitionsCount(); i++) {
+                    topic.getPartitionsBuilder(i)
+                            .setEnd(current.getPartitions(i).getEnd());
+                }
+            }
+        }
+        return result.build();
+    }
+
+    private Checkpoint call(TakeCheckpointRequest.Builder request) {
+        return parse(Checkpoint.parser(), backups.takeCheckpoint(encode(request.build())));
+    }
+
+    public StateItem read(StateItem.Builder request) {
+        return parse(StateItem.parser(), Tasks.await(backups.copyState(encode(request.build()), false)));
+    }
+
+    /** Replaces or deletes an item of a standby. */
+    public void write(StateItem item) {
+        Tasks.await(backups.copyState(encode(item), true));
+    }
+
+    /** Adds state to a cluster, and returns false if existing state was kept instead. */
+    public boolean add(StateEntry entry) {
+        return backups.importState(encode(entry));
+    }
+
+    public void setGaps(String topic, long topicId, List<OffsetGap> gaps) {
+        add(StateEntry.newBuilder()
+                .setGaps(TopicGaps.newBuilder()
+                        .setTopic(topic)
+                        .setTopicId(topicId)
+                        .addAllGaps(gaps))
+                .build());
+    }
+
+    private static Bytes encode(MessageLite message) {
+        return Bytes.wrap(message.toByteArray());
+    }
+
+    public static <T> T parse(Parser<T> parser, Bytes bytes) {
+        try {
+            return parser.parseFrom(bytes.asByteBuffer());
+        } catch (InvalidProtocolBufferException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

@@ -1,0 +1,126 @@
+package io.millrace.copy.replay;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.SchemaVersion;
+import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.copy.checkpoint.CheckpointClient;
+import io.millrace.copy.checkpoint.Checkpoints;
+import io.millrace.copy.checkpoint.ScheduledMessages;
+import io.millrace.copy.log.LogReader;
+import io.millrace.protocol.Idempotence;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.DiscardedRange;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.protocol.v1.Checkpoint;
+import io.millrace.protocol.v1.StateItem;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
+
+/**
+ * What only an old primary has. The same state of the two clusters always gives the same items in the same order.
+ *
+ * @param takenOver has the scheduled messages that the new primary had at the switch
+ * @param includesOpen whether to include uncommitted records if a transaction is still open, instead of failing
+ */
+public record FailbackExport(
+        MillraceClient oldPrimary,
+        MillraceClient newPrimary,
+        List<Range> tails,
+        Checkpoint takenOver,
+        boolean includesOpen) {
+    /**
+     * The offsets from {@code from} up to the exclusive {@code until}. They may lie outside the log.
+     *
+     * @param transactions the earlier records that the failover has discarded
+     */
+    public record Range(TopicPartition partition, long from, long until, List<DiscardedRange> transactions) {
+        List<DiscardedRange> all() {
+            return Stream.concat(transactions.stream(), Stream.of(new DiscardedRange(from, until)))
+                    .toList();
+        }
+    }
+
+    public void writeTo(ExportSink sink) {
+        Set<String> known = new HashSet<>();
+        newPrimary.schemas().list("", true).forEach(version -> known.add(version.id() + " " + version.subject()));
+        for (SchemaVersion version : oldPrimary.schemas().list("", true)) {
+            if (!known.contains(version.id() + " " + version.subject())) {
+                sink.addSchema(new ExportSink.Schema(
+                        version, oldPrimary.schemas().schema(version.id()).source()));
+            }
+        }
+        exportRecords(sink);
+        CheckpointClient source = new CheckpointClient(oldPrimary);
+        ScheduledIds scheduled = new ScheduledIds(newPrimary);
+        for (StateItem request :
+                ScheduledMessages.onlyIn(Checkpoints.requireAvailable(source.readState()), takenOver)) {
+            ScheduledMessages.read(source, request, entry -> entry.getScheduled().getMessagesList().stream()
+                    .filter(it -> !scheduled.contains(it))
+                    .forEach(sink::addScheduled));
+        }
+    }
+
+    private void exportRecords(ExportSink sink) {
+        LogReader logs = new LogReader(oldPrimary);
+        Set<Long> pipelines = new HashSet<>();
+        for (Range tail : tails) {
+            long end = oldPrimary.backups().bounds(tail.partition()).highWatermark();
+            logs.forEachBatch(tail.partition(), startOf(tail.all()), end, IsolationLevel.READ_UNCOMMITTED, batch -> {
+                if (batch.isControl()
+                        && batch.recordCount() > 0
+                        && TransactionMarker.of(batch).withOffsets()) {
+                    pipelines.add(batch.producerId());
+                }
+            });
+        }
+        for (Range tail :
+                tails.stream().sorted(Comparator.comparing(Range::partition)).toList()) {
+            var bounds = oldPrimary.backups().bounds(tail.partition());
+            long end = Math.min(tail.until(), bounds.highWatermark());
+            var isolation = includesOpen && bounds.lastStable() < end
+                    ? IsolationLevel.READ_UNCOMMITTED
+                    : IsolationLevel.READ_COMMITTED;
+            forEachDiscarded(
+                    logs,
+                    tail.partition(),
+                    tail.all(),
+                    end,
+                    isolation,
+                    (batch, record) -> sink.addRecord(
+                            tail.partition(),
+                            record,
+                            Idempotence.isInternal(batch.producerId())
+                                    ? ExportSink.Writer.BROKER
+                                    : pipelines.contains(batch.producerId())
+                                            ? ExportSink.Writer.PIPELINE
+                                            : ExportSink.Writer.CLIENT));
+        }
+    }
+
+    /** Visits the records below {@code end} that the ranges select, with their batches. */
+    public static void forEachDiscarded(
+            LogReader logs,
+            TopicPartition partition,
+            List<DiscardedRange> ranges,
+            long end,
+            IsolationLevel isolation,
+            BiConsumer<RecordBatch, StoredRecord> visitor) {
+        logs.forEachBatch(partition, startOf(ranges), end, isolation, batch -> {
+            for (StoredRecord record : LogReader.recordsOf(batch)) {
+                if (ranges.stream().anyMatch(range -> range.contains(batch, record.offset()))) {
+                    visitor.accept(batch, record);
+                }
+            }
+        });
+    }
+
+    private static long startOf(List<DiscardedRange> ranges) {
+        return ranges.stream().mapToLong(DiscardedRange::from).reduce(Long.MAX_VALUE, Math::min);
+    }
+}

@@ -1,0 +1,148 @@
+package io.millrace.copy.standby;
+
+import static io.millrace.copy.CopyException.refuseIf;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.common.MillraceException;
+import io.millrace.copy.CopyException;
+import io.millrace.copy.CopyListener;
+import io.millrace.copy.log.Ledger;
+import io.millrace.copy.mirror.KafkaCluster;
+import io.millrace.copy.mirror.SourceOptions;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.standby.ClusterRole.Peer;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/** The two clusters of one standby command. It connects to the other one on demand. Not thread-safe. */
+public final class ClusterPair implements AutoCloseable {
+    final ConnectedCluster here;
+
+    /** The state of this cluster when the command started. */
+    final Status own;
+
+    final Switchover switchover;
+    final SourceOptions options;
+    final CopyListener listener;
+    private final String expectedPeerId;
+    private @Nullable MillraceClient peerClient;
+
+    /**
+     * Creates the pair.
+     *
+     * @param newCopierClient creates another client of this cluster, which holds a version of its role
+     * @param expectedPeerId the id that the other cluster must have, or empty
+     */
+    public ClusterPair(
+            MillraceClient client,
+            Status own,
+            LongFunction<MillraceClient> newCopierClient,
+            SourceOptions options,
+            String expectedPeerId,
+            CopyListener listener) {
+        this.here = new ConnectedCluster(client, "", newCopierClient, options.timeout());
+        this.own = own;
+        this.switchover = new Switchover(here, "pid " + ProcessHandle.current().pid() + ", run " + UUID.randomUUID());
+        this.options = options;
+        this.expectedPeerId = expectedPeerId;
+        this.listener = listener;
+    }
+
+    /** Replaces the connection to the other cluster. Returns empty if that is a Kafka. */
+    Optional<ConnectedCluster> connect(Duration timeout, String adviceIfUnreachable) {
+        if (options.address().isEmpty()) {
+            throw new CopyException.InvalidOptions("name the other cluster with --from");
+        }
+        disconnect();
+        try {
+            peerClient =
+                    PeerClients.connect(options.clientProperties(), timeout).orElse(null);
+        } catch (MillraceException e) {
+            // The usual advice for this error concerns --bootstrap-server.
+            throw new CopyException(e.getMessage() + adviceIfUnreachable);
+        }
+        return Optional.ofNullable(peerClient).map(client -> {
+            checkPeerId(client.standby().status().clusterId());
+            return new ConnectedCluster(
+                    client,
+                    options.address(),
+                    version -> {
+                        throw new IllegalStateException("a command copies only to its own cluster");
+                    },
+                    timeout);
+        });
+    }
+
+    ConnectedCluster connectToMillrace() {
+        return connect(options.timeout(), "")
+                .orElseThrow(() -> new CopyException(options.address() + " is not a Millrace 2.1 or later"));
+    }
+
+    void checkPeerId(String actual) {
+        refuseIf(
+                !expectedPeerId.isEmpty() && !expectedPeerId.equals(actual),
+                "the other cluster has the id " + actual + ", not " + expectedPeerId);
+    }
+
+    /** Returns the role with which this process becomes the copier. It changes nothing. */
+    ClusterRole checkCopier(Status current, Optional<ConnectedCluster> primary) {
+        if (primary.isPresent() && options.selects()) {
+            throw new CopyException.InvalidOptions(
+                    "a standby copies everything from a Millrace; --topics, --groups, --acls and the options of the registry are for a Kafka");
+        }
+        refuseIf(
+                !here.supportsCheckpoints()
+                        || !primary.map(ConnectedCluster::supportsCheckpoints).orElse(true),
+                "this copier needs feature level 4 in both clusters. Keep the copier of release 2.1.0 until you have run 'millrace cluster features upgrade' in each");
+        Optional<Status> source = primary.map(ConnectedCluster::describe);
+        Peer peer = new Peer(
+                source.map(Status::clusterId).orElseGet(() -> KafkaCluster.clusterIdOf(options)), options.address());
+        checkPeerId(peer.clusterId());
+        return switchover.checkStart(current, peer, source.map(Status::role).orElse(ClusterRole.INITIAL));
+    }
+
+    StandbySession openSession(CopierLease lease, Optional<ConnectedCluster> peer, boolean isPromoting) {
+        MillraceClient target = here.copierClient(lease.role.version());
+        Ledger ledger = Ledger.open(target, options.replicationFactor());
+        Primary primary = peer.isPresent()
+                ? new MillracePrimary(peer.get().client(), target, ledger)
+                : new KafkaPrimary(
+                        new KafkaCluster(options, target, id -> Long.toString(id.getLeastSignificantBits()), listener),
+                        ledger,
+                        Lineage.originOf(lease.role),
+                        isPromoting);
+        try {
+            return new StandbySession(lease, primary, target, ledger, options, listener);
+        } catch (RuntimeException e) {
+            primary.close();
+            throw e;
+        }
+    }
+
+    /** Makes the primary that this cluster has replaced read-only, or throws if it cannot be reached. */
+    void demoteOldPrimary(Duration timeout) {
+        Optional<ConnectedCluster> old = connect(timeout, "");
+        old.ifPresent(switchover::demote);
+        listener.onResult(
+                old.isPresent()
+                        ? "the old primary is read-only"
+                        : "the old primary is a Kafka, which stays writable; keep its clients away");
+    }
+
+    private void disconnect() {
+        if (peerClient != null) {
+            peerClient.close();
+            peerClient = null;
+        }
+    }
+
+    @Override
+    public void close() {
+        disconnect();
+        here.close();
+    }
+}

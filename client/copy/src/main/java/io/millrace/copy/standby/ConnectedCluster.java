@@ -1,0 +1,228 @@
+package io.millrace.copy.standby;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.admin.TransactionDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.copy.CopyException;
+import io.millrace.copy.Tasks;
+import io.millrace.copy.checkpoint.CheckpointClient;
+import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.LogReader;
+import io.millrace.protocol.OffsetGaps;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.StandbyConversions;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.standby.ClusterRole;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongFunction;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** A {@link SwitchedCluster} behind a client. Not thread-safe. */
+final class ConnectedCluster implements SwitchedCluster, AutoCloseable {
+    private static final int ADDRESSES_MAX = 3;
+
+    /** The feature level with offset gaps and checkpoints. */
+    private static final int CHECKPOINT_LEVEL = 4;
+
+    private final MillraceClient client;
+    private final LogReader logs;
+    private final Ledger ledger;
+    private final LongFunction<MillraceClient> newCopierClient;
+    private final Duration timeout;
+    private String address;
+    private @Nullable MillraceClient copierClient;
+    private long copierVersion;
+
+    /** @param address empty for the addresses that the brokers advertise */
+    ConnectedCluster(
+            MillraceClient client, String address, LongFunction<MillraceClient> newCopierClient, Duration timeout) {
+        this.client = client;
+        this.logs = new LogReader(client);
+        this.ledger = new Ledger(client);
+        this.address = address;
+        this.newCopierClient = newCopierClient;
+        this.timeout = timeout;
+    }
+
+    MillraceClient client() {
+        return client;
+    }
+
+    /** Returns a client that holds a version of the role, and closes that of the previous version. */
+    MillraceClient copierClient(long version) {
+        if (copierClient == null || copierVersion != version) {
+            close();
+            copierClient = newCopierClient.apply(version);
+            copierVersion = version;
+        }
+        return copierClient;
+    }
+
+    @Override
+    public String address() {
+        if (address.isEmpty()) {
+            address = client.admin().describeCluster().brokers().stream()
+                    .limit(ADDRESSES_MAX)
+                    .map(broker -> broker.address().toString())
+                    .collect(Collectors.joining(","));
+        }
+        return address;
+    }
+
+    @Override
+    public Status describe() {
+        return client.standby().describe();
+    }
+
+    @Override
+    public void changeRole(ClusterRole next) {
+        client.standby().changeRole(next);
+    }
+
+    @Override
+    public Map<TopicPartition, LogBounds> seal(long version, List<SealTarget> targets) {
+        return client.standby().seal(version, targets);
+    }
+
+    @Override
+    public Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets) {
+        Map<TopicPartition, LogBounds> bounds = new HashMap<>();
+        List<SealTarget> open = new ArrayList<>(targets);
+        for (long start = System.nanoTime(); System.nanoTime() - start < timeout.toNanos(); ) {
+            Map<TopicPartition, LogBounds> sealed = seal(version, open);
+            bounds.putAll(sealed);
+            open.removeIf(it -> isStable(Objects.requireNonNull(sealed.get(it.partition()))));
+            // A commit that has reached its partitions may not have reached its groups yet.
+            boolean isCommitting = false;
+            for (TransactionDescription transaction : client.admin().listTransactions()) {
+                isCommitting |= transaction.state() == TransactionDescription.State.PREPARE_COMMIT;
+                if (transaction.state() == TransactionDescription.State.ONGOING && !open.isEmpty()) {
+                    abort(transaction.transactionalId());
+                }
+            }
+            if (open.isEmpty() && !isCommitting) {
+                return bounds;
+            }
+            Tasks.sleep(50);
+        }
+        throw new CopyException(
+                "the transactions of the old primary did not end in time; see 'millrace transaction list'");
+    }
+
+    private static boolean isStable(LogBounds bounds) {
+        return bounds.lastStable() == bounds.highWatermark();
+    }
+
+    private void abort(String transactionalId) {
+        try {
+            client.admin().abortTransaction(transactionalId);
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.INVALID_TRANSACTION_STATE) { // Its producer has just ended it.
+                throw e;
+            }
+        }
+    }
+
+    @Override
+    public LogBounds bounds(TopicPartition partition) {
+        return client.backups().bounds(partition);
+    }
+
+    @Override
+    public Set<String> compactedTopics() {
+        return topicsWith(
+                settings -> settings.getOrDefault("cleanup.policy", "").contains("compact"));
+    }
+
+    @Override
+    public Set<String> unflushedTopics() {
+        return topicsWith(
+                settings -> !settings.getOrDefault("flush.policy", "commit").equals("commit"));
+    }
+
+    private Set<String> topicsWith(Predicate<Map<String, String>> settings) {
+        return client.admin().listTopics(false).stream()
+                .filter(topic -> settings.test(topic.configs()))
+                .map(TopicDescription::name)
+                .collect(Collectors.toSet());
+    }
+
+    @Override
+    public Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until) {
+        AtomicReference<@Nullable StoredRecord> first = new AtomicReference<>();
+        logs.forEachRecord(
+                partition,
+                from,
+                Math.min(until, bounds(partition).lastStable()),
+                record -> first.compareAndSet(null, record));
+        return Optional.ofNullable(first.get());
+    }
+
+    @Override
+    public Map<String, String> readLedger() {
+        return hasLedger() ? Map.copyOf(ledger.reload()) : Map.of();
+    }
+
+    @Override
+    public void writeLedger(long version, Map<String, String> changes) {
+        Ledger.open(copierClient(version), Admin.REPLICATION_FACTOR_DEFAULT).update(() -> changes);
+    }
+
+    boolean supportsCheckpoints() {
+        return client.admin().describeFeatures().level() >= CHECKPOINT_LEVEL;
+    }
+
+    @Override
+    public void addGaps(long version, Map<TopicPartition, OffsetGaps.Gap> added) {
+        if (added.isEmpty() || !supportsCheckpoints()) {
+            return;
+        }
+        CheckpointClient cluster = new CheckpointClient(copierClient(version));
+        Tasks.inParallel(cluster.readTopics().getTopicsList(), topic -> {
+            NavigableMap<Integer, OffsetGaps> gaps = StandbyConversions.fromProto(topic.getGapsList());
+            for (int number = 0; number < topic.getPartitionsCount(); number++) {
+                OffsetGaps.Gap gap = added.get(new TopicPartition(topic.getName(), number));
+                if (gap != null) {
+                    gaps.put(number, gaps.getOrDefault(number, OffsetGaps.NONE).endingWith(gap.from(), gap.until()));
+                }
+            }
+            if (!gaps.isEmpty()) {
+                cluster.setGaps(topic.getName(), Long.parseLong(topic.getId()), StandbyConversions.toProto(gaps));
+            }
+        });
+    }
+
+    private boolean hasLedger() {
+        return describe().topics().stream().anyMatch(topic -> topic.name().equals(Ledger.TOPIC));
+    }
+
+    @Override
+    public void deleteTopic(long version, String name) {
+        copierClient(version).admin().deleteTopic(name);
+    }
+
+    /** Closes only the client that this object has created. */
+    @Override
+    public void close() {
+        if (copierClient != null) {
+            copierClient.close();
+        }
+    }
+}

@@ -1,0 +1,145 @@
+package io.millrace.copy.standby;
+
+import static io.millrace.copy.CopyException.refuseIf;
+
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.copy.CopyException;
+import io.millrace.copy.Tasks;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.standby.ClusterRole.Kind;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The process of {@code standby start}. Once it has started, it survives outages of both clusters. Not thread-safe. */
+public final class Copier {
+    /** How long the copier must be silent before a spare takes over. */
+    private static final long TAKEOVER_MILLIS = 10_000;
+
+    private final ClusterPair pair;
+    private final boolean isService;
+    private final Set<String> recopy;
+    private @Nullable CopierLease lease;
+    private long seenVersion = -1;
+    private long seenMillis;
+    private boolean hasDemoted;
+
+    /**
+     * Creates the copier.
+     *
+     * @param isService whether it never ends, and copies whenever its cluster is a standby
+     * @param recopy the topics whose copies are deleted first
+     */
+    public Copier(ClusterPair pair, boolean isService, Set<String> recopy) {
+        this.pair = pair;
+        this.isService = isService;
+        this.recopy = new HashSet<>(recopy);
+    }
+
+    public void run(boolean dryRun) {
+        Status own = pair.own;
+        refuseIf(
+                own.role().version() == 0
+                        && Switchover.topicsOf(own).isEmpty()
+                        && !pair.here.client().schemas().list("", true).isEmpty(),
+                "this cluster has schemas, which the copy would replace; check the direction");
+        recopy.forEach(topic -> refuseIf(
+                own.topics().stream().noneMatch(it -> it.name().equals(topic)),
+                "there is no copy of topic '" + topic + "'"));
+        if (dryRun) {
+            pair.listener.onResult("this cluster would be a read-only copy of "
+                    + pair.checkCopier(own, pair.connect(pair.options.timeout(), ""))
+                            .peer());
+            return;
+        }
+        try {
+            if (!isService) {
+                copy(own);
+            }
+            for (String reported = ""; isService || !hasDemoted; Tasks.sleep(500)) {
+                reported = attemptStep(reported);
+            }
+        } finally {
+            release();
+        }
+    }
+
+    /** Returns the failure, which it reports only if it differs from the previous one. */
+    private String attemptStep(String reported) {
+        try {
+            step();
+            return "";
+        } catch (CopyException.InvalidOptions e) {
+            throw e;
+        } catch (RuntimeException e) {
+            String problem = String.valueOf(e.getMessage()).replaceFirst(" \\(gave up after .*", "");
+            if (!problem.equals(reported)) {
+                pair.listener.onWarning(problem + "; retrying");
+            }
+            Tasks.sleep(1_000);
+            return problem;
+        }
+    }
+
+    private void step() {
+        Status own = pair.here.describe();
+        ClusterRole role = own.role();
+        boolean holds = lease != null && lease.role.equals(role);
+        if (!holds && role.version() != seenVersion) {
+            seenVersion = role.version();
+            seenMillis = Tasks.nowMillis();
+            hasDemoted = false;
+            release();
+            pair.listener.onResult(
+                    "this cluster has the role " + role.kind() + ", and this process is not its copier; waiting");
+        }
+        // The process that has just changed the role may not have reported yet.
+        boolean isVacant =
+                own.reportAge().toMillis() >= TAKEOVER_MILLIS && Tasks.nowMillis() - seenMillis >= TAKEOVER_MILLIS / 4;
+        if (holds || role.version() == 0 || (role.kind() == Kind.STANDBY && isVacant)) {
+            copy(own);
+        } else if (role.acceptsWrites() && !hasDemoted) {
+            pair.demoteOldPrimary(Duration.ofSeconds(5));
+            hasDemoted = true;
+        }
+    }
+
+    /** Runs one session. Its lease outlives it, so that the brokers learn why nothing is copied. */
+    private void copy(Status own) {
+        Optional<ConnectedCluster> primary = pair.connect(pair.options.timeout(), "");
+        ClusterRole next = pair.checkCopier(own, primary);
+        // The service may run beside both clusters. While both are empty, nothing shows the direction.
+        refuseIf(
+                isService
+                        && own.role().version() == 0
+                        && primary.filter(it -> it.describe().topics().isEmpty())
+                                .isPresent(),
+                "waiting for the first topic of " + next.peer());
+        CopyProgress progress =
+                lease != null && lease.role.equals(own.role()) ? lease.progress : new CopyProgress(primary.isPresent());
+        release();
+        CopierLease held = new CopierLease(pair.here.client().standby(), next, progress, pair.listener);
+        lease = held;
+        pair.listener.onResult("copying from " + next.peer());
+        held.attempt("records", () -> {
+            try (StandbySession session = pair.openSession(held, primary, /* isPromoting= */ false)) {
+                recopy.forEach(session::recopy);
+                recopy.clear();
+                session.follow();
+            }
+            return List.of();
+        });
+        if (!held.isLost()) {
+            Tasks.sleep(2_000); // Each session adds an entry to the metadata log.
+        }
+    }
+
+    private void release() {
+        if (lease != null) {
+            lease.close();
+        }
+    }
+}

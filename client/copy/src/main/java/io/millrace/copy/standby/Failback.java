@@ -1,0 +1,51 @@
+package io.millrace.copy.standby;
+
+import static io.millrace.copy.CopyException.refuseIf;
+
+import io.millrace.copy.CopyListener;
+import io.millrace.copy.replay.ExportSink;
+import io.millrace.copy.replay.Exporter;
+import io.millrace.copy.replay.FailbackExport;
+import io.millrace.protocol.v1.Checkpoint;
+import java.util.Optional;
+
+/**
+ * The step that makes an old primary the standby of its successor.
+ *
+ * @param exporter saves what only the old primary has. Without one, the failback fails if there is anything.
+ */
+public record Failback(ClusterPair pair, Optional<Exporter> exporter, boolean dryRun) {
+    public void run() {
+        ConnectedCluster primary = pair.connectToMillrace();
+        pair.switchover.failBack(primary, plan -> export(plan, primary), dryRun);
+        pair.listener.onResult(
+                dryRun
+                        ? "would make this cluster a standby of " + primary.address()
+                        : "this cluster is a standby; start its copier with 'millrace standby start'");
+    }
+
+    private void export(Switchover.FailbackPlan plan, ConnectedCluster primary) {
+        CopyListener listener = pair.listener;
+        for (FailbackExport.Range tail : plan.tails()) {
+            if (tail.from() < tail.until()) {
+                listener.onResult(tail.partition() + ": only this cluster has offsets " + tail.from() + " to "
+                        + (tail.until() - 1));
+            }
+            if (!tail.transactions().isEmpty()) {
+                listener.onResult(tail.partition() + ": the failover has discarded transactions");
+            }
+        }
+        plan.deleted()
+                .forEach(topic -> listener.onResult(
+                        "topic " + topic + " must be deleted here, and is copied again if the primary has it"));
+        Checkpoint takenOver = CheckpointStore.read(primary.describe().role().epoch() - 1, primary.readLedger())
+                .orElse(Checkpoint.getDefaultInstance());
+        var content = new FailbackExport(pair.here.client(), primary.client(), plan.tails(), takenOver, dryRun);
+        long count = exporter.filter(it -> !dryRun).orElse(ExportSink::count).save(content::writeTo);
+        refuseIf(
+                count > 0 && exporter.isEmpty() && !dryRun,
+                "the new primary lacks " + count
+                        + " records, delayed messages or schemas. This cluster is now read-only; repeat the command with --export FILE");
+        listener.onResult((dryRun ? "items to export: " : "items exported: ") + count);
+    }
+}

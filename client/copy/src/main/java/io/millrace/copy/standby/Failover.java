@@ -1,0 +1,104 @@
+package io.millrace.copy.standby;
+
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.copy.CopyListener;
+import io.millrace.copy.replay.Exporter;
+import io.millrace.copy.standby.Lineage.PartitionEnd;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.standby.CopierReport;
+import io.millrace.protocol.v1.Checkpoint;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * A switch without the primary.
+ *
+ * @param offsetGap the offsets that each partition skips, beyond the largest known lag
+ * @param droppedTopics the copies to delete, because they have a partition without a leader
+ * @param keepsAll whether to keep all copied records instead of returning to the checkpoint
+ * @param exporter saves the records that are discarded
+ */
+public record Failover(
+        ClusterPair pair, long offsetGap, Set<String> droppedTopics, boolean keepsAll, Exporter exporter) {
+    public void run(boolean dryRun) {
+        Status own = pair.own;
+        ClusterRole role = own.role();
+        CopyListener listener = pair.listener;
+        pair.checkPeerId(role.peer().clusterId());
+        if (role.acceptsWrites() && role.epoch() > 0) {
+            if (role.offsetGap() > 0) {
+                Switchover.recordedEnds(own.topics(), Lineage.divergences(role.epoch() - 1, pair.here.readLedger()))
+                        .forEach((partition, copy) ->
+                                listener.onResult(partition + ": the copy ends at offset " + copy.end()));
+            }
+            listener.onResult("this cluster is already the primary");
+        } else {
+            Switchover.requireKind(role, Kind.STANDBY, Kind.PROMOTING, Kind.FAILING_BACK);
+            Map<String, String> ledger = pair.here.readLedger();
+            Rollback.requireCheckpoint(role, ledger, keepsAll);
+            boolean isAtomic = !keepsAll
+                    && CheckpointStore.read(role.epoch(), ledger)
+                            .filter(Checkpoint::getAtomic)
+                            .isPresent();
+            long gap = gapOf(own);
+            var ends = dryRun ? Switchover.Cut.KEEP_ALL.apply(role, pair.switchover.currentEnds(own)) : failOver(gap);
+            FailoverReport.format(ends, own.copier(), isAtomic).forEach(listener::onResult);
+            listener.onResult("Each partition " + (dryRun ? "would skip " : "has skipped ") + gap + " offsets.");
+            listener.onResult(
+                    dryRun
+                            ? "would make this cluster the primary in place of " + role.peer()
+                                    + ", and make that read-only. If it still runs, use 'millrace standby promote'"
+                            : Promotion.IS_PRIMARY);
+        }
+        if (!dryRun) {
+            try {
+                pair.demoteOldPrimary(Duration.ofSeconds(2));
+            } catch (RuntimeException e) {
+                listener.onWarning("the old primary may still accept writes: " + e.getMessage()
+                        + ". Keep clients away from it, and run 'millrace standby failback' there when it returns");
+            }
+        }
+    }
+
+    private Map<TopicPartition, PartitionEnd> failOver(long gap) {
+        var dropped = Switchover.topicsOf(pair.own).stream()
+                .filter(it -> droppedTopics.contains(it.name()))
+                .toList();
+        ClusterRole role = pair.switchover.stopCopying(pair.own.role(), gap, dropped);
+        try {
+            // Without a gap, this finishes a promotion, which has completed its last checkpoint.
+            return pair.switchover.becomePrimary(
+                    role,
+                    gap,
+                    gap == 0
+                            ? Switchover.Cut.KEEP_ALL
+                            : (held, ends) -> new Rollback(
+                                            pair.here.copierClient(held.version()),
+                                            held,
+                                            keepsAll,
+                                            exporter,
+                                            pair.listener)
+                                    .run(ends));
+        } catch (RuntimeException e) {
+            pair.listener.onWarning(
+                    "the failover is unfinished; repeat it, with --drop-topic for a topic that stays without a leader");
+            throw e;
+        }
+    }
+
+    /** In an unfinished failback, the logs may still end before the gap of the previous failover. */
+    private long gapOf(Status own) {
+        ClusterRole role = own.role();
+        long lag = own.copier().stream()
+                .flatMap(report -> report.partitions().stream())
+                .mapToLong(CopierReport.PartitionLag::lag)
+                .reduce(0, Math::max);
+        long earlier = role.kind() == Kind.FAILING_BACK ? role.offsetGap() : 0;
+        return role.kind() == Kind.PROMOTING
+                ? role.offsetGap()
+                : Math.min(ClusterRole.OFFSET_GAP_MAX, offsetGap + lag + earlier);
+    }
+}

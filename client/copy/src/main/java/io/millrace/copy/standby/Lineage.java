@@ -1,0 +1,104 @@
+package io.millrace.copy.standby;
+
+import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
+import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.Origin;
+import io.millrace.protocol.record.DiscardedRange;
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * The entries of the {@link Ledger} that say which records two clusters have in common. Pure.
+ *
+ * <pre>
+ * UUID        {@link Origin}       the topic is a copy of that one
+ * doubt UUID  a message    the copy may differ from its origin
+ * end UUID    {@link Divergence}   where the copy has ended
+ * synced      a number     a wall-clock time in milliseconds at which all compacted copies were complete
+ * </pre>
+ */
+final class Lineage {
+    static final String DOUBT = "doubt ";
+    static final String END = "end ";
+    static final String SYNCED = "synced";
+
+    /** The source of a topic that is not a true copy. */
+    static final String NO_SOURCE = "-";
+
+    /**
+     * The end of one partition's copy. Below it, the copy has the records of the source, except the discarded ones.
+     *
+     * @param readableEnd the offset after the last readable record, where the gap of a failover starts
+     */
+    record PartitionEnd(long end, long readableEnd, List<DiscardedRange> discarded) {
+        static PartitionEnd at(long end) {
+            return new PartitionEnd(end, end, List.of());
+        }
+    }
+
+    /** Where a topic has stopped being a copy, at the end of an epoch. */
+    record Divergence(long epoch, String copyId, String sourceId, List<PartitionEnd> partitions) {
+        /** Release 2.1.0 has written {@code EPOCH COPY_ID SOURCE_ID END,END,...}. */
+        static Divergence decode(String value) {
+            return Ledger.decode(value, Divergence.class).orElseGet(() -> {
+                String[] fields = value.split(" ", 4);
+                return new Divergence(
+                        Long.parseLong(fields[0]),
+                        fields[1],
+                        fields[2],
+                        Stream.of(fields[3].split(","))
+                                .map(Long::valueOf)
+                                .map(PartitionEnd::at)
+                                .toList());
+            });
+        }
+    }
+
+    private Lineage() {}
+
+    /** Names the primary of a standby. Copies of an earlier epoch have diverged since, so they do not match. */
+    static String originOf(ClusterRole standby) {
+        return standby.peer().clusterId() + "/" + standby.epoch();
+    }
+
+    /** Returns the id in the form of checkpoints. */
+    static String topicId(TopicIdentity topic) {
+        return Long.toString(topic.id());
+    }
+
+    /** Returns the id of the primary's topic of which this one is a true copy, or {@link #NO_SOURCE}. */
+    static String sourceOf(UUID topic, ClusterRole standby, Map<String, String> ledger) {
+        return Origin.of(topic.toString(), ledger)
+                .filter(origin -> origin.cluster().equals(originOf(standby)) && !ledger.containsKey(DOUBT + topic))
+                .map(Origin::topicId)
+                .orElse(NO_SOURCE);
+    }
+
+    /** Returns the divergences at the end of an epoch, by the UUID of the former copy. */
+    static Map<UUID, Divergence> divergences(long epoch, Map<String, String> ledger) {
+        Map<UUID, Divergence> found = new TreeMap<>();
+        ledger.forEach((key, value) -> {
+            if (key.startsWith(END)) {
+                found.put(UUID.fromString(key.substring(END.length())), Divergence.decode(value));
+            }
+        });
+        found.values().removeIf(it -> it.epoch() != epoch);
+        return found;
+    }
+
+    /**
+     * Returns the entries that an old primary takes over. They mark the users and groups that both clusters share, so
+     * that it does not keep a deleted super user as one of its own.
+     */
+    static Map<String, String> inherited(Map<String, String> ledger) {
+        Map<String, String> entries = new TreeMap<>(ledger);
+        entries.values().retainAll(Set.of(Ledger.COPIED));
+        entries.put(SYNCED, ledger.getOrDefault(SYNCED, ""));
+        return entries;
+    }
+}

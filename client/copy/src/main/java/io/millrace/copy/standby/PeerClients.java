@@ -1,0 +1,167 @@
+package io.millrace.copy.standby;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.TlsSettings;
+import io.millrace.copy.CopyException;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Properties;
+import java.util.concurrent.CompletionException;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AdminClientConfig;
+import org.apache.kafka.clients.admin.DescribeFeaturesOptions;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.security.JaasContext;
+import org.apache.kafka.common.security.ssl.DefaultSslEngineFactory;
+
+/** The factory of clients for the other cluster of a pair. It reads the same properties as Kafka's client. */
+public final class PeerClients {
+    /** Kafka closes every gRPC connection, so this is how long its detection is delayed. */
+    private static final long FIRST_CONTACT_MILLIS = 1_000;
+
+    private PeerClients() {}
+
+    /**
+     * Connects to the other cluster.
+     *
+     * @param timeout the limit for the first contact, and for each later call of the client
+     * @return empty only if a response has shown that the cluster is a Kafka
+     * @throws MillraceException a retriable one, if the cluster is unavailable
+     * @throws CopyException if the properties are wrong, or cannot be used with a Millrace
+     */
+    public static Optional<MillraceClient> connect(Properties properties, Duration timeout) {
+        long startedNanos = System.nanoTime();
+        String addresses = properties.getProperty("bootstrap.servers");
+        RuntimeException failure;
+        try {
+            return Optional.of(open(properties, timeout));
+        } catch (MillraceException e) {
+            if (!e.errorCode().isConnectionError()
+                    || "tls_required".equals(e.metadata().get("problem"))) {
+                throw explain(addresses, e);
+            }
+            failure = e;
+        } catch (KafkaException | IllegalArgumentException e) {
+            failure = e; // A Kafka can have settings that a Millrace cannot, such as Kerberos.
+        }
+        try {
+            if (isKafka(properties, timeout.minusNanos(System.nanoTime() - startedNanos))) {
+                return Optional.empty();
+            }
+        } catch (KafkaException | CompletionException e) {
+            Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+            // Kafka reports a failed DNS lookup as a wrong setting.
+            if (cause instanceof RetriableException
+                    || String.valueOf(cause.getMessage()).contains("No resolvable")) {
+                throw new MillraceException(
+                        ErrorCode.CONNECTION_FAILED,
+                        "the other cluster at " + addresses + " does not respond: " + failure.getMessage(),
+                        Map.of("address", addresses));
+            }
+            throw explain(addresses, cause);
+        }
+        try {
+            return Optional.of(open(properties, timeout)); // The cluster may have started since the first attempt.
+        } catch (MillraceException | KafkaException | IllegalArgumentException e) {
+            throw explain(addresses, e);
+        }
+    }
+
+    private static MillraceClient open(Properties properties, Duration timeout) {
+        MillraceClient.Builder builder = MillraceClient.builder()
+                .clientId("millrace-standby")
+                .bootstrap(properties.getProperty("bootstrap.servers"))
+                .timeout(timeout)
+                .firstContactTimeout(Duration.ofMillis(Math.min(FIRST_CONTACT_MILLIS, timeout.toMillis() / 4 + 1)));
+        if (properties.containsKey("security.protocol")) {
+            secure(builder, new AdminClientConfig(properties));
+        }
+        MillraceClient client = builder.build();
+        try {
+            var unused = client.standby().status();
+            return client;
+        } catch (RuntimeException e) {
+            client.close();
+            throw e;
+        }
+    }
+
+    /** Kafka's own classes read the stores and the JAAS entry, so both clients understand the same formats. */
+    static void secure(MillraceClient.Builder builder, AdminClientConfig config) {
+        String protocol = config.getString("security.protocol").toUpperCase(Locale.ROOT);
+        if (protocol.endsWith("SSL")) {
+            try (var factory = new DefaultSslEngineFactory()) {
+                factory.configure(config.values());
+                builder.tls(TlsSettings.of(factory.sslContext()));
+            }
+        }
+        if (!protocol.startsWith("SASL")) {
+            return;
+        }
+        String mechanism = config.getString("sasl.mechanism");
+        if (!mechanism.matches("PLAIN|SCRAM-SHA-(256|512)")) {
+            throw new IllegalArgumentException("sasl.mechanism is " + mechanism
+                    + ", but a copy of a Millrace needs PLAIN, SCRAM or a client certificate");
+        } else if (!mechanism.equals("PLAIN") && !protocol.endsWith("SSL")) {
+            throw new IllegalArgumentException("a copy of a Millrace would send the password unencrypted, unlike SCRAM;"
+                    + " use SASL_SSL, or accept that with sasl.mechanism=PLAIN");
+        }
+        Map<String, ?> login = JaasContext.loadClientContext(config.values())
+                .configurationEntries()
+                .get(0)
+                .getOptions();
+        if (!(login.get("username") instanceof String user && login.get("password") instanceof String password)) {
+            throw new IllegalArgumentException("sasl.jaas.config needs a username and a password");
+        }
+        builder.credentials(Credentials.password(user, password)).allowPlaintextCredentials();
+    }
+
+    /**
+     * Since 2.0, Millrace supports {@code transaction.version} only from level 2. Kafka lacks it, or starts at 0.
+     * The request needs no permission.
+     */
+    public static boolean isKafka(Properties properties, Duration timeout) {
+        if (timeout.toMillis() <= 0) {
+            throw new TimeoutException();
+        }
+        var options = new DescribeFeaturesOptions().timeoutMs((int) Math.min(timeout.toMillis(), Integer.MAX_VALUE));
+        Admin admin = Admin.create(properties);
+        try {
+            var levels = admin.describeFeatures(options)
+                    .featureMetadata()
+                    .toCompletionStage()
+                    .toCompletableFuture()
+                    .join()
+                    .supportedFeatures()
+                    .get("transaction.version");
+            return levels == null || levels.minVersion() < 2;
+        } finally {
+            admin.close(Duration.ZERO);
+        }
+    }
+
+    /** The usual advice for these errors names the options for this cluster, which would mislead. */
+    private static RuntimeException explain(String addresses, Throwable failure) {
+        String advice = "check --from and --from-config";
+        if (failure instanceof MillraceException error) {
+            if (error.isRetriable()) {
+                return error;
+            } else if (error.errorCode() == ErrorCode.PROTOCOL_MISMATCH) {
+                advice = "upgrade it to Millrace 2.1 or later";
+            }
+        }
+        String cause = failure instanceof KafkaException && failure.getCause() != null
+                ? ": " + failure.getCause().getMessage()
+                : "";
+        return new CopyException(
+                "cannot use the other cluster at " + addresses + ": " + failure.getMessage() + cause + "; " + advice);
+    }
+}

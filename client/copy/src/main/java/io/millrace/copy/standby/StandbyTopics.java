@@ -1,0 +1,268 @@
+package io.millrace.copy.standby;
+
+import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.copy.CopyListener;
+import io.millrace.copy.Tasks;
+import io.millrace.copy.checkpoint.Checkpoints;
+import io.millrace.copy.checkpoint.Checkpoints.Partition;
+import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.RecordCopier;
+import io.millrace.copy.log.TopicCopier;
+import io.millrace.copy.mirror.KafkaCluster;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.v1.Checkpoint;
+import io.millrace.protocol.v1.Checkpoint.Topic;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * The topics of a standby: their creation, settings and deletion, and its rules for the {@link RecordCopier}. Only
+ * those rules are thread-safe.
+ */
+final class StandbyTopics implements RecordCopier.Rules {
+    /** The settings that describe the primary's brokers, or where it has restored a topic from. */
+    private static final Pattern NOT_COPIED =
+            Pattern.compile("(topic\\.)?(unclean|leader|follower|remote\\.restore)\\..*");
+
+    /** Each move of a partition's checkpoint offset is an entry in its log. */
+    private static final long SEAL_INTERVAL_MILLIS = 10_000;
+
+    /** A copy counts as complete only at a checkpoint, so a shorter retention of tombstones cannot be checked. */
+    private static final long TOMBSTONE_MILLIS_MIN = 15_000;
+
+    private static final long TOMBSTONE_MILLIS_DEFAULT = 86_400_000;
+
+    private final MillraceClient client;
+    private final ClusterRole role;
+    private final Ledger ledger;
+    private final TopicCopier copies;
+    private final boolean followsCheckpoints;
+    private final CopyListener listener;
+    private final Map<String, String> uuids = new ConcurrentHashMap<>();
+    private final Map<TopicPartition, Long> sealedOffsets = new ConcurrentHashMap<>();
+
+    /** For each compacted partition, a wall-clock time at which its copy was complete or empty. */
+    private final Map<TopicPartition, Long> syncedMillis = new ConcurrentHashMap<>();
+
+    private Map<String, List<?>> loadedTopics = Map.of();
+    private long nextSealMillis = Long.MIN_VALUE;
+    private volatile long lastMissedRecordsMillis = Long.MIN_VALUE;
+
+    StandbyTopics(
+            MillraceClient client,
+            ClusterRole role,
+            Ledger ledger,
+            int replicationFactor,
+            boolean followsCheckpoints,
+            CopyListener listener) {
+        this.client = client;
+        this.role = role;
+        this.ledger = ledger;
+        this.copies =
+                new TopicCopier(client, ledger, Lineage.originOf(role), replicationFactor, listener.warningOnce());
+        this.followsCheckpoints = followsCheckpoints;
+        this.listener = listener;
+        copies.reload();
+    }
+
+    /**
+     * Copies the defaults and the topics of a checkpoint, and returns the topics whose records can be copied. A topic
+     * that was created again is left out until its predecessor is deleted.
+     *
+     * @param own the current state of the standby
+     */
+    List<Topic> prepare(Checkpoint checkpoint, Checkpoint own, List<String> problems) {
+        Map<String, Topic> existing = Checkpoints.topicsOf(own);
+        Map<String, List<?>> identities =
+                Map.copyOf(Maps.transformValues(existing, it -> List.of(it.getId(), it.getPartitionsCount())));
+        if (!identities.equals(loadedTopics)) {
+            copies.reload();
+        }
+        loadedTopics = Map.of();
+
+        // If the configuration files differ, the primary's value becomes a dynamic default here.
+        Map<String, String> defaults = new HashMap<>(checkpoint.getConfiguredDefaultsMap());
+        defaults.entrySet().removeAll(own.getConfiguredDefaultsMap().entrySet());
+        defaults.putAll(copied(checkpoint.getDefaultsMap()));
+        copies.copyDefaults(defaults, copied(own.getDefaultsMap()));
+
+        Map<String, String> sourceIds = copies.sourceIds();
+        List<Topic> ready = new ArrayList<>();
+        for (Topic topic : checkpoint.getTopicsList()) {
+            String name = topic.getName();
+            if (sourceIds.getOrDefault(name, topic.getId()).equals(topic.getId())) {
+                Tasks.unlessRefused("topic '" + name + "'", problems, () -> {
+                    Map<String, String> initial =
+                            Maps.filterKeys(topic.getSettingsMap(), KafkaCluster.RETENTION_SETTINGS::contains);
+                    copies.prepare(topic, initial);
+                    Topic current = existing.get(name);
+                    copies.copySettings(
+                            name,
+                            copied(topic.getSettingsMap()),
+                            current == null ? initial : copied(current.getSettingsMap()));
+                    uuids.put(name, copies.uuidOf(name));
+                    ready.add(topic);
+                });
+            }
+        }
+        loadedTopics = problems.isEmpty() ? identities : Map.of();
+        return ready;
+    }
+
+    private static Map<String, String> copied(Map<String, String> settings) {
+        return Map.copyOf(
+                Maps.filterKeys(settings, name -> !NOT_COPIED.matcher(name).matches()));
+    }
+
+    /** Returns the id of each copy's source, by name. */
+    Map<String, String> sourceIds() {
+        return copies.sourceIds();
+    }
+
+    long idOf(String topic) {
+        return copies.idOf(topic);
+    }
+
+    void delete(String topic) {
+        String doubt = Lineage.DOUBT + copies.uuidOf(topic);
+        copies.delete(topic);
+        ledger.put(List.of(doubt), "");
+        uuids.remove(topic);
+        listener.onResult("deleted the copy of topic " + topic);
+    }
+
+    /** Lets compaction advance to a checkpoint that is stored. */
+    void allowCompaction(Checkpoint stored) {
+        if (followsCheckpoints && Tasks.nowMillis() >= nextSealMillis) {
+            nextSealMillis = Tasks.nowMillis() + SEAL_INTERVAL_MILLIS;
+            List<Partition> moved = compactedIn(stored.getTopicsList()).stream()
+                    .filter(it -> sealedOffsets.getOrDefault(it.name(), 0L)
+                            != it.log().getLastStable())
+                    .toList();
+            client.standby()
+                    .seal(
+                            role.version(),
+                            Lists.transform(
+                                    moved,
+                                    it -> new SealTarget(it.name(), it.log().getLastStable())));
+            moved.forEach(it -> sealedOffsets.put(it.name(), it.log().getLastStable()));
+        }
+    }
+
+    /**
+     * Notes which compacted copies are complete. The oldest time is stored, because the next copier may start much
+     * later.
+     */
+    void updateSyncedTimes(List<Topic> topics, long takenWallMillis, RecordCopier records) {
+        long oldest = takenWallMillis;
+        long precision = TOMBSTONE_MILLIS_DEFAULT / 20;
+        for (Partition partition : compactedIn(topics)) {
+            if (partition.log().getEnd() >= 0
+                    && records.positionOf(partition) >= partition.log().getLastStable()) {
+                syncedMillis.put(partition.name(), takenWallMillis);
+            }
+            oldest = Math.min(oldest, syncedMillisOf(partition));
+            precision = Math.min(precision, tombstoneMillis(partition) / 20);
+        }
+        if (ledger.get(Lineage.SYNCED).isEmpty()
+                || Math.abs(oldest - Long.parseLong(ledger.get(Lineage.SYNCED))) > precision) {
+            ledger.put(List.of(Lineage.SYNCED), Long.toString(oldest));
+        }
+        Set<String> names = topics.stream().map(Topic::getName).collect(Collectors.toSet());
+        List.of(syncedMillis, sealedOffsets)
+                .forEach(it -> it.keySet().removeIf(partition -> !names.contains(partition.topic())));
+    }
+
+    private static List<Partition> compactedIn(List<Topic> topics) {
+        return Checkpoints.partitionsOf(
+                topics.stream().filter(Checkpoints::isCompacted).toList());
+    }
+
+    private long syncedMillisOf(Partition partition) {
+        String stored = ledger.get(Lineage.SYNCED);
+        return syncedMillis.getOrDefault(
+                partition.name(), stored.isEmpty() ? System.currentTimeMillis() : Long.parseLong(stored));
+    }
+
+    private static long tombstoneMillis(Partition partition) {
+        return Math.max(
+                TOMBSTONE_MILLIS_MIN,
+                Long.parseLong(
+                        Checkpoints.setting(partition.topic(), "delete.retention.ms", "" + TOMBSTONE_MILLIS_DEFAULT)));
+    }
+
+    /**
+     * Returns the last time at which the primary had removed records before they were copied. An earlier checkpoint may
+     * need them: for example, a later transaction has replaced a value, and a failover would discard that transaction.
+     */
+    long lastMissedRecordsMillis() {
+        return lastMissedRecordsMillis;
+    }
+
+    /** Returns why copies may differ from their sources. */
+    List<String> doubts() {
+        return uuids.values().stream()
+                .map(uuid -> ledger.get(Lineage.DOUBT + uuid))
+                .filter(it -> !it.isEmpty())
+                .toList();
+    }
+
+    /** Stops compaction and retention before the first record that a failover may discard. */
+    @Override
+    public LogBounds open(Partition partition) {
+        TopicPartition name = partition.name();
+        LogBounds bounds = followsCheckpoints && !sealedOffsets.containsKey(name)
+                ? Objects.requireNonNull(client.standby()
+                        .seal(role.version(), List.of(new SealTarget(name, 0)))
+                        .get(name))
+                : client.backups().bounds(name);
+        sealedOffsets.putIfAbsent(name, 0L);
+        if (bounds.highWatermark() == 0 && Checkpoints.isCompacted(partition.topic())) {
+            syncedMillis.put(name, System.currentTimeMillis());
+        }
+        return bounds;
+    }
+
+    @Override
+    public void onDeleted(Partition partition, long from, long until) {
+        lastMissedRecordsMillis = Tasks.nowMillis();
+        if (from > 0) {
+            listener.onWarning("the primary has deleted offsets " + from + " to " + (until - 1) + " of "
+                    + partition.name() + " before they were copied");
+        }
+    }
+
+    @Override
+    public void onCompacted(Partition partition) {
+        lastMissedRecordsMillis = Tasks.nowMillis();
+        if (System.currentTimeMillis() - syncedMillisOf(partition) > tombstoneMillis(partition)) {
+            addDoubt(partition, "may have deleted keys, because it lagged for longer than delete.retention.ms");
+        }
+    }
+
+    @Override
+    public String onDifference(Partition partition) {
+        return addDoubt(partition, "has records that the primary has lost");
+    }
+
+    /** A failback then assumes that the copy and its source have nothing in common. */
+    private String addDoubt(Partition partition, String reason) {
+        String topic = partition.topic().getName();
+        String doubt =
+                "the copy of topic '" + topic + "' " + reason + "; run 'millrace standby start --recopy " + topic + "'";
+        ledger.put(List.of(Lineage.DOUBT + uuids.get(topic)), doubt);
+        return doubt;
+    }
+}

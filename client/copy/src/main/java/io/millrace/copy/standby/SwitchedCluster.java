@@ -1,0 +1,50 @@
+package io.millrace.copy.standby;
+
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.protocol.OffsetGaps;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.standby.ClusterRole;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** What a {@link Switchover} does to one Millrace cluster. A call with an outdated version of its role fails. */
+interface SwitchedCluster {
+    /** Returns the addresses at which the other cluster's clients and tools find this one. */
+    String address();
+
+    /** Reads the metadata linearizably. */
+    Status describe();
+
+    void changeRole(ClusterRole next);
+
+    Map<TopicPartition, LogBounds> seal(long version, List<SealTarget> targets);
+
+    /** Seals partitions, ends their open transactions, and returns their final ends. */
+    Map<TopicPartition, LogBounds> sealAndEndTransactions(long version, List<SealTarget> targets);
+
+    /** Returns the current offsets without sealing, for a dry run. */
+    LogBounds bounds(TopicPartition partition);
+
+    Set<String> compactedTopics();
+
+    /** Returns the topics that acknowledge records before they are fsynced. */
+    Set<String> unflushedTopics();
+
+    /** Returns the first committed record of an offset range. */
+    Optional<StoredRecord> firstRecord(TopicPartition partition, long from, long until);
+
+    Map<String, String> readLedger();
+
+    /** An empty value deletes its entry. */
+    void writeLedger(long version, Map<String, String> changes);
+
+    /** Records that partitions end with these gaps, so that the gaps count as neither lag nor loss. */
+    void addGaps(long version, Map<TopicPartition, OffsetGaps.Gap> gaps);
+
+    void deleteTopic(long version, String name);
+}

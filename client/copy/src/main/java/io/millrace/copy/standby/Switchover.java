@@ -1,0 +1,440 @@
+package io.millrace.copy.standby;
+
+import static io.millrace.copy.CopyException.refuseIf;
+
+import com.google.common.collect.Maps;
+import io.millrace.client.admin.BackupAdmin.LogBounds;
+import io.millrace.client.admin.StandbyAdmin.SealTarget;
+import io.millrace.client.admin.StandbyAdmin.Status;
+import io.millrace.client.admin.StandbyAdmin.TopicIdentity;
+import io.millrace.copy.CopyException;
+import io.millrace.copy.log.Ledger;
+import io.millrace.copy.log.Origin;
+import io.millrace.copy.replay.FailbackExport;
+import io.millrace.copy.standby.Lineage.Divergence;
+import io.millrace.copy.standby.Lineage.PartitionEnd;
+import io.millrace.protocol.OffsetGaps;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.DiscardedRange;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.standby.ClusterRole.Peer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The steps that change the roles of two clusters (decision 078). It has no state, clock or I/O of its own, so a
+ * simulation can run it. A method may be killed or paused at any call, repeated, and run beside any other. The methods
+ * named {@code check} change nothing, and throw a {@link CopyException} if the switch is not possible.
+ *
+ * @param here the cluster on which the command runs
+ * @param process unique to this run of the command
+ */
+record Switchover(SwitchedCluster here, String process) {
+    /** The checkpoint offset of a seal that keeps the current one. */
+    private static final long SAME_CHECKPOINT = -1;
+
+    /**
+     * Decides what the new primary keeps of its sealed copies, given their ends. It can be called again after a crash.
+     */
+    interface Cut {
+        Cut KEEP_ALL = (role, ends) -> Maps.transformValues(ends, PartitionEnd::at);
+
+        Map<TopicPartition, PartitionEnd> apply(ClusterRole role, Map<TopicPartition, Long> ends);
+    }
+
+    /**
+     * What a failback does with the old primary's topics.
+     *
+     * @param tails the records that only the old primary has
+     * @param seals the partitions that discard their tails and continue
+     * @param gaps the gaps with which these partitions end
+     * @param origins the ledger entries that make these topics copies
+     * @param deleted the topics that cannot continue
+     */
+    record FailbackPlan(
+            List<FailbackExport.Range> tails,
+            List<SealTarget> seals,
+            Map<TopicPartition, OffsetGaps.Gap> gaps,
+            Map<String, String> origins,
+            List<String> deleted) {}
+
+    /** Returns the role with which this process becomes the copier. A Kafka has the initial role. */
+    ClusterRole checkStart(Status own, Peer source, ClusterRole sourceRole) {
+        ClusterRole role = own.role();
+        refuseIf(
+                own.clusterId().equals(source.clusterId()),
+                "--from names this cluster; name the standby with --bootstrap-server");
+        if (role.version() == 0) {
+            refuseIf(!sourceRole.acceptsWrites(), source + " is not a primary; check the direction");
+            refuseIf(
+                    !topicsOf(own).isEmpty(),
+                    "this cluster has topics, and only an empty one can become a standby; check the direction."
+                            + " For an old primary, use 'millrace standby failback'");
+        } else {
+            requireKind(role, Kind.STANDBY);
+            checkSource(role, source, sourceRole);
+        }
+        return role.next(Kind.STANDBY, process).withPeer(source).withEpoch(sourceRole.epoch());
+    }
+
+    /** Checks that a standby may copy from a cluster. */
+    static void checkSource(ClusterRole standby, Peer source, ClusterRole sourceRole) {
+        refuseIf(
+                !standby.peer().clusterId().equals(source.clusterId()),
+                "this cluster is a standby of " + standby.peer() + ", not of " + source);
+        refuseIf(
+                sourceRole.epoch() != standby.epoch(),
+                source + " has switched with another cluster; this standby must be rebuilt");
+    }
+
+    /**
+     * Makes the primary read-only, drains it, and makes this cluster the primary.
+     *
+     * @param held the version that this process has made
+     * @param drain completes a last checkpoint of the sealed primary
+     */
+    void promote(ClusterRole held, SwitchedCluster primary, Runnable drain) {
+        Peer self = new Peer(here.describe().clusterId(), here.address());
+        Status old = primary.describe();
+        checkSource(held, new Peer(old.clusterId(), primary.address()), old.role());
+        // Also if it is demoted already. The new version makes a concurrent resume fail.
+        ClusterRole demoted = old.role().next(Kind.DEMOTED, process).withPeer(self);
+        primary.changeRole(demoted);
+        List<TopicIdentity> topics = topicsOf(primary.describe());
+        primary.sealAndEndTransactions(demoted.version(), plainSeals(topics));
+        drain.run();
+        becomePrimary(held, 0, Cut.KEEP_ALL);
+    }
+
+    /** Undoes a promotion that has not passed the point of no return. Without the standby, it cannot check that. */
+    void resume(Optional<SwitchedCluster> standby, boolean dryRun) {
+        ClusterRole role = here.describe().role();
+        if (role.acceptsWrites()) {
+            return;
+        }
+        requireKind(role, Kind.DEMOTED);
+        if (standby.isPresent()) {
+            Status other = standby.get().describe();
+            refuseIf(
+                    !other.clusterId().equals(role.peer().clusterId()),
+                    "this cluster was demoted by " + role.peer() + ", not by " + other.clusterId());
+            refuseIf(
+                    other.role().kind() != Kind.STANDBY,
+                    role.peer() + " is no longer a standby; use 'millrace standby failback'");
+            if (!dryRun) {
+                standby.get().changeRole(other.role().next(Kind.STANDBY, process)); // A running promotion now fails.
+            }
+        }
+        if (!dryRun) {
+            here.changeRole(role.next(Kind.PRIMARY, process));
+        }
+    }
+
+    /**
+     * Makes this cluster the primary, or finishes an earlier attempt with that attempt's gap.
+     *
+     * @return the offset at which each copy has ended
+     */
+    Map<TopicPartition, PartitionEnd> becomePrimary(ClusterRole current, long offsetGap, Cut cut) {
+        ClusterRole role = stopCopying(current, offsetGap, List.of());
+        Status own = here.describe();
+        List<TopicIdentity> topics = topicsOf(own);
+        // The ledger is sealed too, so that a paused copier cannot store a further checkpoint.
+        Map<TopicPartition, Long> sealed = endsOf(here.seal(role.version(), plainSeals(own.topics())));
+        sealed.keySet().removeIf(partition -> partition.topic().equals(Ledger.TOPIC));
+        Map<TopicPartition, PartitionEnd> ends =
+                recordedEnds(topics, Lineage.divergences(role.epoch(), here.readLedger()));
+        if (ends.size() < sealed.size()) {
+            ends = recordEnds(role, topics, cut.apply(role, sealed));
+        }
+        // These seals also let compaction and retention continue.
+        List<SealTarget> seals = new ArrayList<>();
+        Map<TopicPartition, OffsetGaps.Gap> gaps = new LinkedHashMap<>();
+        ends.forEach((partition, copy) -> {
+            long next = copy.end() + role.offsetGap();
+            seals.add(new SealTarget(partition, next, next, copy.discarded(), OptionalLong.empty()));
+            gaps.put(partition, new OffsetGaps.Gap(copy.readableEnd(), next));
+        });
+        here.seal(role.version(), seals);
+        here.addGaps(role.version(), role.offsetGap() > 0 ? gaps : Map.of());
+        here.changeRole(role.next(Kind.PRIMARY, process).withEpoch(role.epoch() + 1));
+        return ends;
+    }
+
+    /**
+     * Stores the ends that are not stored yet, and returns all. If this attempt was paused, a second one may have
+     * skipped the gaps meanwhile, and the given ends are then too high. The second one has stored the true ends first,
+     * so the ledger is read after the ends, and its entries win.
+     */
+    private Map<TopicPartition, PartitionEnd> recordEnds(
+            ClusterRole role, List<TopicIdentity> topics, Map<TopicPartition, PartitionEnd> ends) {
+        Map<String, String> ledger = here.readLedger();
+        Map<UUID, Divergence> recorded = Lineage.divergences(role.epoch(), ledger);
+        Map<String, String> changes = new TreeMap<>();
+        for (TopicIdentity topic : topics) {
+            if (!recorded.containsKey(topic.uuid())) {
+                var added = new Divergence(
+                        role.epoch(),
+                        Lineage.topicId(topic),
+                        Lineage.sourceOf(topic.uuid(), role, ledger),
+                        partitionsOf(topic)
+                                .map(it -> Objects.requireNonNull(ends.get(it)))
+                                .toList());
+                recorded.put(topic.uuid(), added);
+                changes.put(Lineage.END + topic.uuid(), Ledger.encode(added));
+            }
+        }
+        here.writeLedger(role.version(), changes);
+        return recordedEnds(topics, recorded);
+    }
+
+    /**
+     * The first step of {@link #becomePrimary}. It deletes topics that cannot be sealed, so a failback exports them.
+     */
+    ClusterRole stopCopying(ClusterRole current, long offsetGap, List<TopicIdentity> dropped) {
+        ClusterRole role = current;
+        if (role.kind() != Kind.PROMOTING) {
+            role = current.next(Kind.PROMOTING, process).withOffsetGap(offsetGap);
+            here.changeRole(role);
+        }
+        for (TopicIdentity topic : dropped) {
+            here.writeLedger(role.version(), Map.of(Lineage.END + topic.uuid(), ""));
+            here.deleteTopic(role.version(), topic.name());
+        }
+        return role;
+    }
+
+    /** Returns the recorded ends of these topics. */
+    static Map<TopicPartition, PartitionEnd> recordedEnds(List<TopicIdentity> topics, Map<UUID, Divergence> recorded) {
+        Map<TopicPartition, PartitionEnd> ends = new LinkedHashMap<>();
+        for (TopicIdentity topic : topics) {
+            Divergence found = recorded.get(topic.uuid());
+            for (int i = 0; found != null && i < found.partitions().size(); i++) {
+                ends.put(new TopicPartition(topic.name(), i), found.partitions().get(i));
+            }
+        }
+        return ends;
+    }
+
+    /** Makes the cluster that this one has replaced read-only, unless it already is. */
+    void demote(SwitchedCluster replaced) {
+        Status own = here.describe();
+        Status old = replaced.describe();
+        refuseIf(
+                !old.clusterId().equals(own.role().peer().clusterId()),
+                "this cluster has replaced " + own.role().peer() + ", not cluster " + old.clusterId());
+        if (old.role().acceptsWrites() && old.role().epoch() < own.role().epoch()) {
+            ClusterRole demoted =
+                    old.role().next(Kind.DEMOTED, process).withPeer(new Peer(own.clusterId(), here.address()));
+            replaced.changeRole(demoted);
+            replaced.seal(demoted.version(), plainSeals(topicsOf(old)));
+        }
+    }
+
+    /**
+     * Makes this cluster a standby of the one that has replaced it.
+     *
+     * @param export saves the tails durably, or throws. It is not called if an earlier attempt has done that.
+     */
+    void failBack(SwitchedCluster primary, Consumer<FailbackPlan> export, boolean dryRun) {
+        Status own = here.describe();
+        Status other = primary.describe();
+        checkFailback(own, other);
+        ClusterRole role = own.role();
+        Peer peer = new Peer(other.clusterId(), primary.address());
+        if (role.kind() == Kind.STANDBY) {
+            return;
+        } else if (dryRun) {
+            export.accept(planFailback(topicsOf(own), currentEnds(own), other, primary));
+            return;
+        } else if (role.acceptsWrites()) {
+            role = role.next(Kind.DEMOTED, process).withPeer(peer);
+            here.changeRole(role);
+        }
+        List<TopicIdentity> topics = topicsOf(here.describe());
+        Map<TopicPartition, Long> ends = endsOf(here.sealAndEndTransactions(role.version(), plainSeals(topics)));
+        FailbackPlan plan = planFailback(topics, ends, other, primary);
+        if (role.kind() == Kind.DEMOTED) {
+            export.accept(plan);
+            role = role.next(Kind.FAILING_BACK, process)
+                    .withPeer(peer)
+                    .withEpoch(other.role().epoch())
+                    .withOffsetGap(other.role().offsetGap());
+            here.changeRole(role);
+        }
+        here.seal(role.version(), plan.seals());
+        here.addGaps(role.version(), plan.gaps());
+        here.writeLedger(role.version(), plan.origins());
+        for (String topic : plan.deleted()) {
+            here.deleteTopic(role.version(), topic);
+        }
+        here.changeRole(role.next(Kind.STANDBY, process));
+    }
+
+    private static void checkFailback(Status own, Status other) {
+        ClusterRole role = own.role();
+        boolean hasJoined = role.kind() == Kind.FAILING_BACK || role.kind() == Kind.STANDBY;
+        refuseIf(
+                role.kind() == Kind.PROMOTING
+                        || !other.role().acceptsWrites()
+                        || !other.role().peer().clusterId().equals(own.clusterId())
+                        || other.role().epoch() != role.epoch() + (hasJoined ? 0 : 1),
+                "cluster " + other.clusterId() + " (" + describe(other.role()) + ") has not replaced this one ("
+                        + describe(role) + "). Run the failback on the old primary, and name the new one with --from");
+    }
+
+    private FailbackPlan planFailback(
+            List<TopicIdentity> topics, Map<TopicPartition, Long> ends, Status primary, SwitchedCluster other) {
+        Map<String, String> ledger = other.readLedger();
+        Set<String> remaining = primary.topics().stream().map(Lineage::topicId).collect(Collectors.toSet());
+        Set<String> unflushed = here.unflushedTopics();
+        Map<String, Divergence> bySource = new HashMap<>();
+        Lineage.divergences(primary.role().epoch() - 1, ledger).values().forEach(it -> bySource.put(it.sourceId(), it));
+        Set<String> compacted = here.compactedTopics();
+        long gap = primary.role().offsetGap();
+        String origin = Lineage.originOf(primary.role().withPeer(new Peer(primary.clusterId(), "")));
+        var plan = new FailbackPlan(
+                new ArrayList<>(), new ArrayList<>(), new TreeMap<>(), new TreeMap<>(), new ArrayList<>());
+        plan.origins().putAll(CheckpointStore.none(primary.role().epoch()));
+        plan.origins().putAll(Lineage.inherited(ledger));
+        for (TopicIdentity topic : topics) {
+            Divergence divergence = bySource.get(Lineage.topicId(topic));
+            List<PartitionEnd> common = divergence == null ? List.of() : divergence.partitions();
+            boolean isCompacted = compacted.contains(topic.name());
+            List<SealTarget> seals = new ArrayList<>();
+            for (TopicPartition partition : partitionsOf(topic).toList()) {
+                PartitionEnd copy =
+                        partition.partition() < common.size() ? common.get(partition.partition()) : PartitionEnd.at(0);
+                long from = copy.end();
+                long end = ends.getOrDefault(partition, 0L);
+                long unique = Math.min(from, end);
+                boolean mayHaveLost = end < from || (gap > 0 && unflushed.contains(topic.name()));
+                if (divergence == null || !remaining.contains(divergence.copyId())) {
+                    unique = mayHaveLost ? 0 : unique;
+                } else if (unique > 0 && (mayHaveLost || end > from)) {
+                    // The clusters are known to differ in the discarded transactions, so the comparison ends before
+                    // them.
+                    long compared = copy.discarded().stream()
+                            .mapToLong(DiscardedRange::from)
+                            .reduce(unique, Math::min);
+                    long equalEnd = commonEnd(partition, compared, other, isCompacted);
+                    unique = equalEnd < compared || mayHaveLost ? equalEnd : unique;
+                }
+                boolean hasTail = end > unique || !copy.discarded().isEmpty();
+                if (hasTail) {
+                    plan.tails().add(new FailbackExport.Range(partition, unique, end, copy.discarded()));
+                }
+                // The records of a compacted tail may have replaced common ones.
+                if (unique == from && end - from <= gap && !(isCompacted && hasTail)) {
+                    seals.add(new SealTarget(
+                            partition,
+                            end > from ? from : from + gap,
+                            from + gap,
+                            copy.discarded(),
+                            OptionalLong.empty()));
+                }
+            }
+            if (divergence != null && seals.size() == topic.partitions() && common.size() == topic.partitions()) {
+                plan.seals().addAll(seals);
+                for (int i = 0; gap > 0 && i < seals.size(); i++) {
+                    plan.gaps()
+                            .put(
+                                    seals.get(i).partition(),
+                                    new OffsetGaps.Gap(
+                                            common.get(i).readableEnd(),
+                                            seals.get(i).skipTo()));
+                }
+                plan.origins().put(topic.uuid().toString(), Ledger.encode(new Origin(origin, divergence.copyId())));
+                plan.origins().put(Lineage.DOUBT + topic.uuid(), "");
+            } else {
+                plan.deleted().add(topic.name());
+            }
+        }
+        return plan;
+    }
+
+    /**
+     * Returns an offset below which both clusters have the same records. Under a relaxed flush policy, or after a
+     * restore of its disks, this one may have given the offsets of copied records to others. The search steps back
+     * until it finds a record that both have. Records that the other cluster has trimmed or compacted prove nothing.
+     */
+    private long commonEnd(TopicPartition partition, long end, SwitchedCluster other, boolean compacted) {
+        long start = other.bounds(partition).start();
+        boolean differs = false;
+        for (long until = end, step = 1; until > start; until -= step, step *= 2) {
+            StoredRecord own = here.firstRecord(partition, Math.max(start, until - step), until)
+                    .orElse(null);
+            if (own != null) {
+                Optional<StoredRecord> copy = other.firstRecord(partition, own.offset(), own.offset() + 1);
+                if (copy.equals(Optional.of(own))) {
+                    return differs ? own.offset() + 1 : end;
+                }
+                differs |= copy.isPresent() || !compacted;
+            }
+        }
+        return differs ? 0 : end;
+    }
+
+    /** Returns where the logs end now, for a dry run. */
+    Map<TopicPartition, Long> currentEnds(Status own) {
+        return topicsOf(own).stream()
+                .flatMap(Switchover::partitionsOf)
+                .collect(Collectors.toMap(it -> it, it -> here.bounds(it).highWatermark()));
+    }
+
+    static List<TopicIdentity> topicsOf(Status cluster) {
+        return cluster.topics().stream()
+                .filter(topic -> !topic.name().equals(Ledger.TOPIC))
+                .toList();
+    }
+
+    private static Stream<TopicPartition> partitionsOf(TopicIdentity topic) {
+        return IntStream.range(0, topic.partitions()).mapToObj(number -> new TopicPartition(topic.name(), number));
+    }
+
+    private static List<SealTarget> plainSeals(List<TopicIdentity> topics) {
+        return topics.stream()
+                .flatMap(Switchover::partitionsOf)
+                .map(partition -> new SealTarget(partition, SAME_CHECKPOINT))
+                .toList();
+    }
+
+    private static Map<TopicPartition, Long> endsOf(Map<TopicPartition, LogBounds> bounds) {
+        Map<TopicPartition, Long> ends = new LinkedHashMap<>();
+        bounds.forEach((partition, found) -> ends.put(partition, found.highWatermark()));
+        return ends;
+    }
+
+    static void requireKind(ClusterRole role, Kind... allowed) {
+        String advice =
+                switch (role.kind()) {
+                    case PRIMARY, STANDBY -> "check the direction";
+                    case PROMOTING -> "finish the switch with 'millrace standby failover'";
+                    case DEMOTED ->
+                        "use 'millrace standby failback', or 'millrace standby resume' if it was not replaced";
+                    case FAILING_BACK -> "repeat 'millrace standby failback'";
+                };
+        refuseIf(
+                !List.of(allowed).contains(role.kind()),
+                "this cluster has the role " + describe(role) + ", not " + allowed[0] + "; " + advice);
+    }
+
+    private static String describe(ClusterRole role) {
+        return role.kind() + " in epoch " + role.epoch();
+    }
+}

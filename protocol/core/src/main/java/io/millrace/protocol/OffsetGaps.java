@@ -1,0 +1,72 @@
+package io.millrace.protocol;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The offset ranges of one partition that failovers and recoveries have skipped. They hold no readable record, so a
+ * position in a gap is equivalent to the end of that gap, and a gap is neither lag nor loss. Immutable.
+ *
+ * <p>The components are stored in the metadata log, so they must not be renamed.
+ *
+ * @param ranges in ascending order, with at least one offset between any two
+ */
+public record OffsetGaps(List<Gap> ranges) {
+    public static final OffsetGaps NONE = new OffsetGaps(List.of());
+
+    /** A partition forgets its oldest gap when it has more than this. */
+    public static final int COUNT_MAX = 16;
+
+    /** The offsets from {@code from} up to the exclusive {@code until}. */
+    public record Gap(long from, long until) {}
+
+    /** @throws IllegalArgumentException if the ranges are empty, out of order or too many */
+    public OffsetGaps {
+        ranges = List.copyOf(ranges);
+        long previousEnd = -1;
+        for (Gap gap : ranges) {
+            if (gap.from <= previousEnd || gap.until <= gap.from || ranges.size() > COUNT_MAX) {
+                throw new IllegalArgumentException(
+                        "a partition can have up to " + COUNT_MAX + " separate, ascending gaps");
+            }
+            previousEnd = gap.until;
+        }
+    }
+
+    /** Returns the end of the gap that contains an offset, or the offset itself. */
+    public long skip(long offset) {
+        for (Gap gap : ranges) {
+            if (gap.from <= offset && offset < gap.until) {
+                return gap.until;
+            }
+        }
+        return offset;
+    }
+
+    /** Returns how many offsets from {@code from} up to the exclusive {@code until} are not in a gap. At least 0. */
+    public long countOffsets(long from, long until) {
+        long count = Math.max(0, until - from);
+        for (Gap gap : ranges) {
+            count -= Math.max(0, Math.min(until, gap.until) - Math.max(from, gap.from));
+        }
+        return count;
+    }
+
+    /** Returns the gaps of a log that is cut off at an offset, so that later offsets can get records. */
+    public OffsetGaps below(long end) {
+        return new OffsetGaps(ranges.stream()
+                .filter(gap -> gap.from < end)
+                .map(gap -> new Gap(gap.from, Math.min(end, gap.until)))
+                .toList());
+    }
+
+    /** Returns the gaps of a log that has no record from {@code from} on, and continues at {@code until}. */
+    public OffsetGaps endingWith(long from, long until) {
+        List<Gap> all = new ArrayList<>(below(from).ranges);
+        boolean joinsLast = !all.isEmpty() && all.get(all.size() - 1).until == from;
+        if (from < until) {
+            all.add(new Gap(joinsLast ? all.remove(all.size() - 1).from : from, until));
+        }
+        return new OffsetGaps(all.subList(Math.max(0, all.size() - COUNT_MAX), all.size()));
+    }
+}

@@ -1,0 +1,81 @@
+package io.millrace.copy.standby;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.copy.log.Ledger;
+import io.millrace.copy.replay.FailbackExport;
+import io.millrace.partition.producer.Seal;
+import io.millrace.protocol.standby.ClusterRole;
+import io.millrace.raft.sim.mutation.MutatedSources;
+import io.millrace.raft.sim.mutation.MutatedSources.Patch;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs the simulation of the switches, and checks that it finds bugs that are planted in their real sources. */
+class StandbySimulationTest {
+    private static final long SEEDS = Long.getLong("sim.standby.seeds", 1_500);
+    private static final String SWITCHOVER = Switchover.class.getName();
+
+    static final List<Patch> BUGS = List.of(
+            new Patch(Seal.class.getName(), "known.version() >= roleVersion &&", ""),
+            new Patch(SWITCHOVER, "primary.sealAndEndTransactions(demoted.version(), plainSeals(topics));", ""),
+            new Patch(
+                    SWITCHOVER,
+                    "endsOf(here.seal(role.version(), plainSeals(own.topics())))",
+                    "currentEnds(here.describe())"),
+            new Patch(SWITCHOVER, "standby.get().changeRole(other.role().next(Kind.STANDBY, process));", ""),
+            new Patch(SWITCHOVER, "!recorded.containsKey(topic.uuid())", "true"),
+            new Patch(SWITCHOVER, "here.seal(role.version(), seals);", ""),
+            new Patch(SWITCHOVER, "end > from ? from : from + gap", "from + gap"),
+            new Patch(SWITCHOVER, "&& end - from <= gap", ""),
+            new Patch(SWITCHOVER, "&& old.role().epoch() < own.role().epoch()", ""),
+            new Patch(Lineage.class.getName(), "+ standby.epoch()", ""));
+
+    @Test
+    void noSequenceOfKilledAndConcurrentCommandsLosesARecord() {
+        assertThat(StandbySimulation.findViolation(Long.getLong("sim.standby.from", 0), SEEDS))
+                .isEmpty();
+    }
+
+    @Tag("slow")
+    @ParameterizedTest
+    @FieldSource("BUGS")
+    void aPlantedBugIsFound(Patch bug) throws Exception {
+        Object found = MutatedSources.with(List.of(bug))
+                .loadClass(StandbySimulation.class.getName())
+                .getMethod("findViolation", long.class, long.class)
+                .invoke(null, 0, SEEDS);
+        assertThat(found).asString().startsWith("seed ");
+    }
+
+    /** The old primary loses the copied records from offset 10 on, and then acknowledges others at their offsets. */
+    @ParameterizedTest
+    @ValueSource(ints = {12, 20, 25})
+    void recordsAtReusedOffsetsAreExported(int end) {
+        var east = new ModelCluster("east", new Random(1), () -> {});
+        var west = new ModelCluster("west", new Random(2), () -> {});
+        var original = east.create(ModelCluster.UNFLUSHED);
+        var failover = new Switchover(west, "failover");
+        west.changeRole(failover.checkStart(west.describe(), new ClusterRole.Peer("east", "east"), east.role()));
+        var copy = west.create(ModelCluster.UNFLUSHED);
+        west.ledger.put(copy.uuid.toString(), "east/0 " + original.uuid.getMostSignificantBits());
+        west.ledger.put("user ops", Ledger.COPIED);
+        IntStream.range(0, 20).forEach(value -> copy.stored.put(copy.end++, value));
+        IntStream.range(0, end).forEach(value -> original.stored.put(original.end++, value < 10 ? value : 100 + value));
+        failover.becomePrimary(west.role(), 1_000, Switchover.Cut.KEEP_ALL);
+
+        List<FailbackExport.Range> tails = new ArrayList<>();
+        new Switchover(east, "failback").failBack(west, plan -> tails.addAll(plan.tails()), false);
+
+        assertThat(tails).singleElement().matches(it -> it.from() > 0 && it.from() <= 10 && it.until() == end);
+        assertThat(east.topics).as("the topic is copied again").isEmpty();
+        assertThat(east.ledger).as("a shared super user is not its own").containsKey("user ops");
+    }
+}
