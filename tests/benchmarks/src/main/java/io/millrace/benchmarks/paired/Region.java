@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -90,8 +91,13 @@ final class Region implements AutoCloseable {
 
     /** Starts a subcommand of {@code millrace standby} for this cluster. */
     Process standby(String subcommand, String... options) throws IOException {
+        return standby(Map.of(), subcommand, options);
+    }
+
+    Process standby(Map<String, String> environment, String subcommand, String... options) throws IOException {
         ProcessBuilder builder = command("standby", subcommand, "-b", addresses(Port.CLIENT));
         builder.command().addAll(List.of(options));
+        builder.environment().putAll(environment);
         return processes.start(builder, logs.resolve(subcommand + ".log"));
     }
 

@@ -3,18 +3,20 @@ package io.millrace.benchmarks.paired;
 import io.millrace.benchmarks.cluster.BenchMain;
 import io.millrace.benchmarks.cluster.LoadClient;
 import io.millrace.benchmarks.servers.ProcessGroup;
-import io.millrace.cli.load.LoadGenerator;
-import io.millrace.client.consumer.Consumer;
-import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.protocol.Bytes;
 import io.millrace.testing.Await;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -29,15 +31,20 @@ import picocli.CommandLine.Option;
         name = "bin/bench standby",
         mixinStandardHelpOptions = true,
         description =
-                "Measures the lag, 'promote' and 'failover' of two clusters with three brokers each. The copier has"
+                "Measures checkpoints, 'promote' and 'failover' of two clusters with three brokers each. The copier has"
                         + " 20 ms of one-way delay to the primary. Linux only.")
 final class StandbyBenchMain extends PairedBench {
     private static final Duration DELAY = Duration.ofMillis(20);
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 100;
-    private static final int RECORDS_PER_SECOND = 2_000;
+    private static final int RECORDS_PER_SECOND = 1_000;
     private static final int RECORD_BYTES = 1_024;
-    private static final int WARM_UP_RUNS = 8;
+    private static final int WARM_UP_RUNS = 4;
+    private static final int TRANSACTIONS_PER_SECOND = 10;
+    private static final int TRANSACTIONAL_PRODUCERS = 4;
+    private static final int RECORDS_PER_TRANSACTION = 5;
+    private static final Map<String, String> WITHOUT_CHECKPOINTS =
+            Map.of("JDK_JAVA_OPTIONS", "-Dmillrace.standby.checkpoint-interval-ms=3600000");
     private static final Duration COPY_TIMEOUT = Duration.ofMinutes(10);
     private static final long PROBE_INTERVAL_MILLIS = 20;
 
@@ -64,12 +71,12 @@ final class StandbyBenchMain extends PairedBench {
         record("first copy", "MB/s", megabytes / secondsSince(start));
         // These runs share one copier, because a new one spends its first minute in the JIT compiler.
         for (run = 1; run <= runs; run++) {
-            measureLag(east, west, run == 1 ? WARM_UP_RUNS * seconds : 2);
+            measureAge(east, west, run == 1 ? WARM_UP_RUNS * seconds : 2);
         }
+        copier.destroy();
+        measureTransactions(east, west);
         for (run = 1; run <= runs; run++) {
-            if (run > 1) {
-                copier = startCopier(east, west);
-            }
+            copier = startCopier(east, west);
             measurePromote(east, west);
             copier.destroy();
             requireSuccess(east.standby("failback", west.asSource()));
@@ -92,15 +99,15 @@ final class StandbyBenchMain extends PairedBench {
     private void writeHistory(Region primary) {
         Await.untilAsserted(() -> primary.load().createTopic(TOPIC, PARTITIONS));
         CompletableFuture<Void> outcome = new CompletableFuture<>();
-        try (LoadClient.Sender sender = sender(primary)) {
+        try (Producer producer = primary.client().newProducer()) {
             for (long number = 0; number < megabytes * 1_000_000L / RECORD_BYTES; number++) {
-                sender.send(number, failure -> {
+                var unused = producer.send(keyedRecord(number)).whenComplete((written, failure) -> {
                     if (failure != null) {
                         outcome.completeExceptionally(failure);
                     }
                 });
             }
-            sender.flush();
+            producer.flush();
         }
         outcome.getNow(null);
     }
@@ -124,36 +131,98 @@ final class StandbyBenchMain extends PairedBench {
         return copier;
     }
 
-    /** The lag runs from the producer's call to a consumer of the standby. */
-    private void measureLag(Region primary, Region standby, int warmUpSeconds) {
-        var generator =
-                new LoadGenerator(RECORDS_PER_SECOND, Duration.ofSeconds(warmUpSeconds), Duration.ofSeconds(seconds));
-        Histogram lagMillis = new Histogram(3);
-        try (LoadClient.Sender sender = sender(primary);
-                Consumer consumer = standby.client().newConsumer(ConsumerSettings.DEFAULT)) {
-            var partitions = consumer.partitionsOf(TOPIC);
-            consumer.assign(partitions);
-            partitions.forEach(consumer::seekToEnd);
-            Await.until(
-                    "the consumer is at the end",
-                    () -> consumer.poll(DELAY).isEmpty()
-                            && partitions.stream().allMatch(partition -> consumer.position(partition)
-                                    .isPresent()));
-            var load = CompletableFuture.supplyAsync(() -> generator.run(sender));
-            for (int read = 0; read < (warmUpSeconds + seconds) * RECORDS_PER_SECOND; ) {
-                for (var copy : Await.until(
-                        "a record is copied",
-                        () -> consumer.poll(Duration.ofSeconds(1)),
-                        copies -> !copies.isEmpty())) {
-                    if (read++ >= warmUpSeconds * RECORDS_PER_SECOND) {
-                        lagMillis.recordValue(System.currentTimeMillis() - copy.timestampMillis());
-                    }
+    /** Samples the age of the newest complete checkpoint, while all records are written in transactions. */
+    private void measureAge(Region primary, Region standby, int warmUpSeconds) throws InterruptedException {
+        Histogram ageMillis = new Histogram(3);
+        int records = RECORDS_PER_SECOND / TRANSACTIONS_PER_SECOND;
+        try (var load = new TransactionLoad(primary, records, TRANSACTIONS_PER_SECOND)) {
+            Thread.sleep(warmUpSeconds * 1_000L);
+            long before = load.committed();
+            for (long start = System.nanoTime(); secondsSince(start) < seconds; Thread.sleep(PROBE_INTERVAL_MILLIS)) {
+                ageMillis.recordValue(standby.client()
+                        .standby()
+                        .status()
+                        .copier()
+                        .orElseThrow()
+                        .stateAgeMillis());
+            }
+            record("checkpoint age", "records/s", (double) (load.committed() - before) * records / seconds);
+        }
+        record("checkpoint age", "p50, ms", (double) ageMillis.getValueAtPercentile(50));
+        record("checkpoint age", "p99, ms", (double) ageMillis.getValueAtPercentile(99));
+    }
+
+    /** Both kinds of copier start under the same load, and get the same warm-up. */
+    private void measureTransactions(Region primary, Region standby) throws Exception {
+        try (var load = new TransactionLoad(primary, RECORDS_PER_TRANSACTION, Double.POSITIVE_INFINITY)) {
+            for (run = 1; run <= runs; run++) {
+                for (boolean takesCheckpoints : List.of(run % 2 == 1, run % 2 == 0)) {
+                    Process copier = standby.standby(
+                            takesCheckpoints ? Map.of() : WITHOUT_CHECKPOINTS, "start", primary.asSource());
+                    Thread.sleep(2_000L * seconds);
+                    long before = load.committed();
+                    Thread.sleep(1_000L * seconds);
+                    record(
+                            "transactions/s",
+                            takesCheckpoints ? "with checkpoints" : "without checkpoints",
+                            (double) (load.committed() - before) / seconds);
+                    requireNoFailure(copier);
+                    copier.destroy();
                 }
             }
-            record("lag", "primary's acknowledgement, p99, ms", load.join().latencyMillis(99));
         }
-        record("lag", "p50, ms", (double) lagMillis.getValueAtPercentile(50));
-        record("lag", "p99, ms", (double) lagMillis.getValueAtPercentile(99));
+    }
+
+    /** Producers that commit keyed records, at most at a total rate of transactions. */
+    private static final class TransactionLoad implements AutoCloseable {
+        private final AtomicLong committed = new AtomicLong();
+        private final AtomicLong keys = new AtomicLong();
+        private final List<CompletableFuture<Void>> threads = new ArrayList<>();
+        private volatile boolean isClosed;
+
+        TransactionLoad(Region primary, int records, double perSecond) {
+            long intervalNanos = (long) (1e9 * TRANSACTIONAL_PRODUCERS / perSecond);
+            for (int i = 0; i < TRANSACTIONAL_PRODUCERS; i++) {
+                var producer = primary.client().transactionalProducer("bench-" + i);
+                long firstNanos = System.nanoTime() + i * intervalNanos / TRANSACTIONAL_PRODUCERS;
+                threads.add(CompletableFuture.runAsync(
+                        () -> commitUntilClosed(producer, records, firstNanos, intervalNanos),
+                        task -> new Thread(task).start()));
+            }
+        }
+
+        private void commitUntilClosed(
+                TransactionalProducer producer, int records, long firstNanos, long intervalNanos) {
+            try (producer) {
+                for (long dueNanos = firstNanos;
+                        !isClosed;
+                        dueNanos = Math.max(dueNanos + intervalNanos, System.nanoTime())) {
+                    LockSupport.parkNanos(dueNanos - System.nanoTime());
+                    producer.inTransaction(transaction -> {
+                        for (int i = 0; i < records; i++) {
+                            var unused = transaction.send(keyedRecord(keys.incrementAndGet()));
+                        }
+                    });
+                    committed.incrementAndGet();
+                }
+            }
+        }
+
+        long committed() {
+            return committed.get();
+        }
+
+        @Override
+        public void close() {
+            isClosed = true;
+            threads.forEach(CompletableFuture::join);
+        }
+    }
+
+    private static ProducerRecord keyedRecord(long number) {
+        byte[] value = new byte[RECORD_BYTES];
+        ThreadLocalRandom.current().nextBytes(value);
+        return ProducerRecord.of(TOPIC, Bytes.utf8("key-" + number), Bytes.wrap(value));
     }
 
     /** The pause starts at the last acknowledgement before the primary's first refusal. */
@@ -183,7 +252,11 @@ final class StandbyBenchMain extends PairedBench {
         standby.standby("status").waitFor();
         record("failover", "'standby status', s", secondsSince(start));
         start = System.nanoTime();
-        measureUntilWritable("failover", standby, standby.standby("failover"), start);
+        measureUntilWritable(
+                "failover",
+                standby,
+                standby.standby("failover", "--export=" + newDirectory().resolve("discarded")),
+                start);
         proxy.setDelay(DELAY);
     }
 
