@@ -52,7 +52,7 @@ record GroupTransfer(TopicLookup topics) implements ItemTransfer {
             var position = new OffsetAndMetadata(offset.getOffset(), offset.getMetadata());
             command.getCommitBuilder()
                     .setGroup(name)
-                    .setAllowRewind(true)
+                    .setAllowRewind(true).setIsCopy(true)
                     .addOffsets(GroupMessages.partitionOffset(keyOf(offset), offset.getTopic(), position));
         }
         if (entry.hasGroupTimeouts()) {

@@ -164,7 +164,7 @@ public final class Replay {
             }
         }
         renamed.forEach((from, to) ->
-                warnings.add("both clusters have added versions to " + from + ", so the exported ones go to " + to));
+                warnings.add("both clusters have added versions to " + from + ", so the exported ones go to " + to + ". A topic that validates schemas needs schema.validation.subjects=any for their records"));
         var merged = new RegistrySnapshot(
                 new ArrayList<>(registry.versions()), new HashMap<>(registry.schemas()), Map.of(), 0);
         for (Schema schema : exported) {
@@ -215,7 +215,7 @@ public final class Replay {
         private final Producer producer;
         private final ScheduledIds known = new ScheduledIds(client);
         private final Set<String> prepared = new HashSet<>();
-        private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+        private final AtomicReference<@Nullable String> failure = new AtomicReference<>();
 
         SecondPass(Producer producer) {
             this.producer = producer;
@@ -241,7 +241,7 @@ public final class Replay {
                                 record.value(),
                                 timestamp,
                                 filter.headersOf(partition, record, writer)))
-                        .whenComplete((written, thrown) -> failure.compareAndSet(null, thrown));
+                        .whenComplete((written, thrown) -> failure.compareAndSet(null, thrown == null ? null : partition + ": " + thrown.getMessage()));
                 if (count % RECORDS_PER_PROGRESS_LINE == 0 || failure.get() != null) {
                     flush();
                     listener.onProgress("replayed " + count + " records so far");
@@ -272,11 +272,9 @@ public final class Replay {
 
         void flush() {
             producer.flush();
-            Throwable thrown = failure.get();
-            if (thrown != null) {
+            String refusal = failure.get(); if (refusal != null) {
                 throw new CopyException(
-                        "stopped after " + CopyListener.count(producer.stats().recordsAcknowledged(), "record") + ": "
-                                + thrown.getMessage() + ". Fix the cause, and repeat the command");
+                        "stopped after " + CopyListener.count(producer.stats().recordsAcknowledged(), "record") + ", at " + refusal + ". A topic validates replayed records like new ones. Relax its settings, such as" + " message.timestamp.before.max.ms or schema.validation.subjects, or leave it out" + " with --topics. Then repeat the command");
             }
         }
     }
