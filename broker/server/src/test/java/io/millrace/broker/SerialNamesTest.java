@@ -49,7 +49,7 @@ class SerialNamesTest {
             metadata-outcome.replica-failed metadata.forwarded-proposal partition.remote-read-failed
             partition.status raft.hard-state
             controller.change-security controller-reply.security-change-rejected status.request status.response
-            controller.on-behalf-of controller-reply.not-authorized controller.change-role
+            controller.on-behalf-of controller-reply.not-authorized controller.change-role controller.set-offset-gaps
             partition.seal partition.fenced partition.producer-state-full producer-memory.share
             """;
 

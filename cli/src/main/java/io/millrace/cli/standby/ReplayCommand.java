@@ -17,7 +17,8 @@ import picocli.CommandLine.Parameters;
         description = {
             "Write the export of a failback to the primary.",
             "",
-            "Only what the primary lacks is written, so the command can be repeated. Records keep their partitions, order and timestamps, with new offsets."
+            "Only what the primary lacks is written, so the command can be repeated. Records keep their"
+                    + " partitions, order and timestamps, with new offsets."
         })
 public final class ReplayCommand extends ClientCommand {
 
@@ -36,8 +37,8 @@ public final class ReplayCommand extends ClientCommand {
 
     @Option(
             names = "--all",
-            description =
-                    "Also replay the output of exactly-once applications and routes, dead letters, outdated values of compacted topics, and parts of transactions.")
+            description = "Also replay the output of exactly-once applications and routes, dead letters, outdated"
+                    + " values of compacted topics, and parts of transactions.")
     private boolean all;
 
     public ReplayCommand(Console console) {

@@ -139,15 +139,15 @@ public final class StandbyCommands extends CommandGroup {
 
         @Option(
                 names = "--keep-all",
-                description =
-                        "Keep all copied records instead of returning to the checkpoint. Transactions can then be incomplete.")
+                description = "Keep all copied records instead of returning to the checkpoint. Transactions can"
+                        + " then be incomplete.")
         private boolean keepsAll;
 
         @Option(
                 names = "--export",
                 paramLabel = "FILE",
-                description =
-                        "A new file for the discarded records, if there are any. Default: failover-CLUSTER-EPOCH.jsonl.")
+                description = "A new file for the discarded records, if there are any. Default:"
+                        + " failover-CLUSTER-EPOCH.jsonl.")
         private @Nullable Path file;
 
         FailoverCommand(Console console) {

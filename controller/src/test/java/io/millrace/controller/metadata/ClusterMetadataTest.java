@@ -96,7 +96,7 @@ class ClusterMetadataTest {
                         new MetadataCommand.ChangeSecurity(
                                 1, new UUID(0, 1), SecuritySamples.changes().get(0)),
                         new MetadataCommand.SetOffsetGaps(
-                                1, "orders", 7, new TreeMap<>(Map.of(0, OffsetGaps.NONE.endingWith(10, 1_010)))),
+                                1, "orders", 5, new TreeMap<>(Map.of(0, OffsetGaps.NONE.endingWith(10, 1_010)))),
                         new MetadataCommand.UpgradeFeatures(1, 1),
                         new MetadataCommand.ChangeRole(
                                 1,

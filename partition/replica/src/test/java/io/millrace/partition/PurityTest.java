@@ -13,6 +13,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Idempotence;
+import io.millrace.protocol.record.DiscardedRange;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.standby.ClusterRole;
 
@@ -40,6 +41,7 @@ class PurityTest {
                     .or(resideInAnyPackage("io.millrace.raft.model"))
                     .or(equivalentTo(TransactionMarker.class))
                     .or(equivalentTo(Bytes.class))
+                    .or(equivalentTo(DiscardedRange.class))
                     .or(equivalentTo(ClusterRole.class))
                     .or(equivalentTo(Idempotence.class)));
 

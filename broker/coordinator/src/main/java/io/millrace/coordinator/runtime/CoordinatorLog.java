@@ -12,6 +12,7 @@ import io.millrace.raft.model.Payload;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -108,7 +109,7 @@ final class CoordinatorLog {
     private static long demotionOf(StoredRecord record) {
         Bytes value = record.value();
         try {
-            return value != null && DEMOTION_KEY.equals(record.key())
+            return value != null && Objects.equals(DEMOTION_KEY, record.key())
                     ? StoredDemotion.parseFrom(value.asByteBuffer()).getRoleVersion()
                     : 0;
         } catch (IOException e) {

@@ -82,6 +82,20 @@ class CoordinatorActorTest {
     }
 
     @Test
+    void demotionBindsALaterLeaderWithOlderMetadata() {
+        metadata = Roles.of(Kind.DEMOTED, 0);
+        start();
+        commit(expectWrite());
+        KIT.stop(coordinator);
+
+        metadata = ClusterMetadata.EMPTY;
+        start();
+        send(Verb.PUT.of("a", "1"));
+
+        client.expectMessageClass(PartitionReply.Fenced.class);
+    }
+
+    @Test
     void readOnlyCoordinatorAcceptsOnlyTheCurrentCopier() {
         metadata = Roles.of(Kind.STANDBY, 0);
         start();

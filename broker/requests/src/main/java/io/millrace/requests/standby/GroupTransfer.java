@@ -52,7 +52,8 @@ record GroupTransfer(TopicLookup topics) implements ItemTransfer {
             var position = new OffsetAndMetadata(offset.getOffset(), offset.getMetadata());
             command.getCommitBuilder()
                     .setGroup(name)
-                    .setAllowRewind(true).setIsCopy(true)
+                    .setAllowRewind(true)
+                    .setIsCopy(true)
                     .addOffsets(GroupMessages.partitionOffset(keyOf(offset), offset.getTopic(), position));
         }
         if (entry.hasGroupTimeouts()) {

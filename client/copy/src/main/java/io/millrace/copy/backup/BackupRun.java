@@ -128,7 +128,8 @@ public final class BackupRun {
                 refuseIf(
                         attempt == ATTEMPTS,
                         "cannot take a checkpoint in " + attempt + " attempts: " + e.getMessage()
-                                + ". Check the cluster's health, raise --commit-pause, or add --allow-partial-transactions");
+                                + ". Check the cluster's health, raise --commit-pause, or add"
+                                + " --allow-partial-transactions");
                 listener.onProgress("trying again, because " + e.getMessage());
                 Tasks.sleep(500);
             }

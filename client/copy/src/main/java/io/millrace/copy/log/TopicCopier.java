@@ -99,8 +99,8 @@ public final class TopicCopier {
                                 .allMatch(it -> client.importer(name, it).endOffset() == 0));
         refuseIf(
                 !isCopy || existingPartitions > partitions,
-                "topic '" + name
-                        + "' exists in the target, but is not a copy of the source's current topic. Delete it, or exclude it with --topics");
+                "topic '" + name + "' exists in the target, but is not a copy of the source's current topic. Delete"
+                        + " it, or exclude it with --topics");
         setOrigin(name, origin);
         if (existingPartitions < partitions) {
             existing.put(name, admin.growTopic(name, partitions));

@@ -237,8 +237,8 @@ public final class KafkaCluster implements AutoCloseable {
         } catch (SecurityDisabledException e) {
             throw new CopyException("cannot copy ACLs, because the source has no authorizer; omit --acls");
         } catch (AuthorizationException e) {
-            throw new CopyException(
-                    "cannot list the source's ACLs; allow the user of --from-config to DESCRIBE the cluster, or omit --acls");
+            throw new CopyException("cannot list the source's ACLs; allow the user of --from-config to DESCRIBE the"
+                    + " cluster, or omit --acls");
         }
     }
 

@@ -206,7 +206,8 @@ public final class Mirror implements AutoCloseable {
         refuseIf(
                 !different.isEmpty(),
                 "the copies of " + different
-                        + " differ from the source. Do not switch clients. Delete these topics in the target, and mirror them again");
+                        + " differ from the source. Do not switch clients. Delete these topics in the target,"
+                        + " and mirror them again");
 
         Checkpoint last = Checkpoints.requireAvailable(refresh(true));
         KafkaCluster.requireIdle(first, last);

@@ -164,7 +164,8 @@ public final class Replay {
             }
         }
         renamed.forEach((from, to) ->
-                warnings.add("both clusters have added versions to " + from + ", so the exported ones go to " + to + ". A topic that validates schemas needs schema.validation.subjects=any for their records"));
+                warnings.add("both clusters have added versions to " + from + ", so the exported ones go to " + to
+                        + ". A topic that validates schemas needs schema.validation.subjects=any for their records"));
         var merged = new RegistrySnapshot(
                 new ArrayList<>(registry.versions()), new HashMap<>(registry.schemas()), Map.of(), 0);
         for (Schema schema : exported) {
@@ -241,7 +242,8 @@ public final class Replay {
                                 record.value(),
                                 timestamp,
                                 filter.headersOf(partition, record, writer)))
-                        .whenComplete((written, thrown) -> failure.compareAndSet(null, thrown == null ? null : partition + ": " + thrown.getMessage()));
+                        .whenComplete((written, thrown) -> failure.compareAndSet(
+                                null, thrown == null ? null : partition + ": " + thrown.getMessage()));
                 if (count % RECORDS_PER_PROGRESS_LINE == 0 || failure.get() != null) {
                     flush();
                     listener.onProgress("replayed " + count + " records so far");
@@ -272,9 +274,13 @@ public final class Replay {
 
         void flush() {
             producer.flush();
-            String refusal = failure.get(); if (refusal != null) {
-                throw new CopyException(
-                        "stopped after " + CopyListener.count(producer.stats().recordsAcknowledged(), "record") + ", at " + refusal + ". A topic validates replayed records like new ones. Relax its settings, such as" + " message.timestamp.before.max.ms or schema.validation.subjects, or leave it out" + " with --topics. Then repeat the command");
+            String refusal = failure.get();
+            if (refusal != null) {
+                throw new CopyException("stopped after "
+                        + CopyListener.count(producer.stats().recordsAcknowledged(), "record") + ", at " + refusal
+                        + ". A topic validates replayed records like new ones. Relax its settings, such as"
+                        + " message.timestamp.before.max.ms or schema.validation.subjects, or leave it out"
+                        + " with --topics. Then repeat the command");
             }
         }
     }

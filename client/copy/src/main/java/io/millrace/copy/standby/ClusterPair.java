@@ -92,12 +92,14 @@ public final class ClusterPair implements AutoCloseable {
     ClusterRole checkCopier(Status current, Optional<ConnectedCluster> primary) {
         if (primary.isPresent() && options.selects()) {
             throw new CopyException.InvalidOptions(
-                    "a standby copies everything from a Millrace; --topics, --groups, --acls and the options of the registry are for a Kafka");
+                    "a standby copies everything from a Millrace; --topics, --groups, --acls and the"
+                            + " options of the registry are for a Kafka");
         }
         refuseIf(
                 !here.supportsCheckpoints()
                         || !primary.map(ConnectedCluster::supportsCheckpoints).orElse(true),
-                "this copier needs feature level 4 in both clusters. Keep the copier of release 2.1.0 until you have run 'millrace cluster features upgrade' in each");
+                "this copier needs feature level 4 in both clusters. Keep the copier of release 2.1.0 until"
+                        + " you have run 'millrace cluster features upgrade' in each");
         Optional<Status> source = primary.map(ConnectedCluster::describe);
         Peer peer = new Peer(
                 source.map(Status::clusterId).orElseGet(() -> KafkaCluster.clusterIdOf(options)), options.address());

@@ -45,7 +45,8 @@ public record Failback(ClusterPair pair, Optional<Exporter> exporter, boolean dr
         refuseIf(
                 count > 0 && exporter.isEmpty() && !dryRun,
                 "the new primary lacks " + count
-                        + " records, delayed messages or schemas. This cluster is now read-only; repeat the command with --export FILE");
+                        + " records, delayed messages or schemas. This cluster is now read-only; repeat the"
+                        + " command with --export FILE");
         listener.onResult((dryRun ? "items to export: " : "items exported: ") + count);
     }
 }

@@ -24,7 +24,8 @@ public record Promotion(ClusterPair pair, boolean dryRun) {
             pair.checkPeerId(role.peer().clusterId());
             refuseIf(
                     role.offsetGap() > 0,
-                    "this cluster has left its primary in a failover, which can lose records; see 'millrace standby failover'");
+                    "this cluster has left its primary in a failover, which can lose records; see 'millrace"
+                            + " standby failover'");
             if (!isDone && !dryRun) {
                 pair.switchover.becomePrimary(role, 0, Switchover.Cut.KEEP_ALL);
             }
@@ -43,8 +44,8 @@ public record Promotion(ClusterPair pair, boolean dryRun) {
             return;
         }
         if (primary.filter(it -> it.describe().role().kind() == Kind.DEMOTED).isPresent()) {
-            listener.onWarning(
-                    "both clusters are read-only until this command succeeds, or 'millrace standby resume' runs on the old primary");
+            listener.onWarning("both clusters are read-only until this command succeeds, or 'millrace standby resume'"
+                    + " runs on the old primary");
         }
         Consumer<List<String>> check = problems -> {
             problems.stream().distinct().forEach(listener::onWarning);
@@ -78,8 +79,8 @@ public record Promotion(ClusterPair pair, boolean dryRun) {
             try {
                 new Switchover(primary, pair.switchover.process()).resume(Optional.of(pair.here), false);
             } catch (CopyException | MillraceException failed) {
-                outcome =
-                        "both clusters may be read-only; repeat this command, or run 'millrace standby resume' on the old primary";
+                outcome = "both clusters may be read-only; repeat this command, or run 'millrace standby"
+                        + " resume' on the old primary";
             }
             pair.listener.onWarning(outcome);
             throw e;

@@ -82,10 +82,9 @@ record Rollback(MillraceClient client, ClusterRole role, boolean keepsAll, Expor
         Sets.difference(
                         Checkpoints.topicsOf(stored).keySet(),
                         Checkpoints.topicsOf(checkpoint).keySet())
-                .forEach(
-                        name -> listener.onWarning(
-                                "topic " + name
-                                        + " was deleted after the checkpoint, so discarded transactions that had read it cannot be repeated"));
+                .forEach(name -> listener.onWarning(
+                        "topic " + name + " was deleted after the checkpoint, so discarded transactions that"
+                                + " had read it cannot be repeated"));
         boolean discards = checkpoint.getAtomic() && !keepsAll;
         if (discards) {
             Tasks.inParallel(
@@ -123,14 +122,15 @@ record Rollback(MillraceClient client, ClusterRole role, boolean keepsAll, Expor
                 !keepsAll
                         && CheckpointStore.isExpected(ledger)
                         && CheckpointStore.read(role.epoch(), ledger).isEmpty(),
-                "this standby has no complete checkpoint yet, so records, positions and parts of transactions may be missing. To fail over with what has been copied, add --keep-all");
+                "this standby has no complete checkpoint yet, so records, positions and parts of"
+                        + " transactions may be missing. To fail over with what has been copied, add --keep-all");
     }
 
     private PartitionEnd plan(TopicPartition partition, Log log, long copiedEnd) {
         refuseIf(
                 copiedEnd < (log.hasTailStart() ? log.getTailStart() : log.getEnd()),
-                partition
-                        + " has lost records of the checkpoint, for example in a power failure. To fail over without whole transactions, add --keep-all");
+                partition + " has lost records of the checkpoint, for example in a power failure. To fail over"
+                        + " without whole transactions, add --keep-all");
         List<DiscardedRange> discarded = new ArrayList<>();
         new TreeMap<>(log.getOpenTransactionsMap())
                 .forEach((producer, first) ->

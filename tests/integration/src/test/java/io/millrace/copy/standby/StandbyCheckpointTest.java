@@ -1,7 +1,5 @@
 package io.millrace.copy.standby;
 
-import io.millrace.client.consumer.ConsumerSettings;
-import io.millrace.client.consumer.GroupSettings;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -11,7 +9,9 @@ import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.OffsetReset;
+import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupMetadata;
+import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionalProducer;
@@ -131,22 +131,29 @@ class StandbyCheckpointTest {
         assertThat(values(west, "debits")).containsExactly("kept", "plain");
     }
 
-    @Test void memberInTheStandbyDoesNotKeepItsGroupAtAnOldOffset() {
-east.admin().createTopic("input", 1, 1);
-send(east, "input", "a", "b", "c");
-var group = GroupSettings.of("readers").withAutoCommitInterval(Duration.ZERO);
-try (var copier = copier(); var member = west.newConsumer(ConsumerSettings.DEFAULT.withGroup(group))) {
- copier.completeCheckpoint();
- member.subscribe(List.of("input"));
- Await.until("the member has joined", () -> { member.poll(Duration.ofMillis(100)); return !member.assignment().isEmpty(); });
- east.admin().resetOffsets("readers", List.of("input"), new OffsetReset.Target.Offset(2), false);
+    @Test
+    void memberInTheStandbyDoesNotKeepItsGroupAtAnOldOffset() {
+        east.admin().createTopic("input", 1, 1);
+        send(east, "input", "a", "b", "c");
+        var group = GroupSettings.of("readers").withAutoCommitInterval(Duration.ZERO);
+        try (var copier = copier();
+                var member = west.newConsumer(ConsumerSettings.DEFAULT.withGroup(group))) {
+            copier.completeCheckpoint();
+            member.subscribe(List.of("input"));
+            Await.until("the member has joined", () -> {
+                member.poll(Duration.ofMillis(100));
+                return !member.assignment().isEmpty();
+            });
+            east.admin().resetOffsets("readers", List.of("input"), new OffsetReset.Target.Offset(2), false);
 
- copier.completeCheckpoint();
+            copier.completeCheckpoint();
 
- assertThat(west.admin().describeGroup("readers").partitions().get(0).committedOffset()).hasValue(2);
-} }
+            assertThat(west.admin().describeGroup("readers").partitions().get(0).committedOffset())
+                    .hasValue(2);
+        }
+    }
 
-@ParameterizedTest
+    @ParameterizedTest
     @ValueSource(strings = {"", " --keep-all"})
     void recordsBehindAnOpenTransactionSurviveAFailover(String option) {
         east.admin().createTopic("debits", 1, 1);

@@ -31,7 +31,11 @@ class StandbySimulationTest {
                     "endsOf(here.seal(role.version(), plainSeals(own.topics())))",
                     "currentEnds(here.describe())"),
             new Patch(SWITCHOVER, "standby.get().changeRole(other.role().next(Kind.STANDBY, process));", ""),
-            new Patch(SWITCHOVER, "!recorded.containsKey(topic.uuid())", "true"),
+            new Patch(
+                    SWITCHOVER,
+                    "ends.size() < sealed.size()) {",
+                    "true) { for (var it : topics)"
+                            + " here.writeLedger(role.version(), Map.of(Lineage.END + it.uuid(), \"\"));"),
             new Patch(SWITCHOVER, "here.seal(role.version(), seals);", ""),
             new Patch(SWITCHOVER, "end > from ? from : from + gap", "from + gap"),
             new Patch(SWITCHOVER, "&& end - from <= gap", ""),

@@ -125,7 +125,9 @@ final class OffsetCommits {
         if (commit.getMemberId().isEmpty()) {
             int members =
                     table.group(group).map(known -> known.members().size()).orElse(0) + classic.memberCount(group);
-            return members > 0 && !commit.getIsCopy() ? rejected(new GroupError.GroupNotEmpty(group, members)) : Optional.empty();
+            return members > 0 && !commit.getIsCopy()
+                    ? rejected(new GroupError.GroupNotEmpty(group, members))
+                    : Optional.empty();
         }
         Member member = member(commit).orElse(null);
         if (member == null) {

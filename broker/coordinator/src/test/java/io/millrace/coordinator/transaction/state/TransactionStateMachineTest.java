@@ -292,10 +292,11 @@ class TransactionStateMachineTest {
         assertThat(send(endCommand(ID, epoch(0), true, true, true, NO_SPARE))).isEqualTo(next(1));
         assertThat(deferral.orElseThrow().repeatable()).isFalse();
         Object commit = waitKey();
+        var marker = new TransactionMarker(PRODUCER, (short) 1, 1, true, /* withOffsets= */ true);
         assertThat(markers)
                 .containsExactly(
-                        marker(1, 1, true),
-                        new GroupMarker(ID, "g", new TransactionMarker(PRODUCER, (short) 1, 1, true), ""));
+                        new PartitionMarker(ID, new PartitionKey(5, 0), marker, ""),
+                        new GroupMarker(ID, "g", marker, ""));
         report(markers.remove(0));
         advance(TIMEOUT / 4);
         assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_PREPARE_COMMIT);
