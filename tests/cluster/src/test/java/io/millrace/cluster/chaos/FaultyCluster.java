@@ -413,7 +413,16 @@ public final class FaultyCluster implements AutoCloseable {
                 System.out.printf("self-restarts of broker %d      %10d%n", broker, restarts.size());
             }
             // A broker that was downed during a fault transfers its leaderships and rejoins once all is well.
-            restarts.stream().filter(line -> !line.contains("can rejoin")).forEach(brokerProblems::add);
+            // One whose journal has had an injected I/O error restarts too.
+            int id = broker;
+            boolean hasFailedDisk = completed.stream()
+                    .map(CompletedFault::fault)
+                    .anyMatch(fault -> fault.kind() == Fault.Kind.DISK_FAILS
+                            && fault.brokers().contains(id));
+            restarts.stream()
+                    .filter(line -> !line.contains("can rejoin"))
+                    .filter(line -> !(hasFailedDisk && line.contains("The disk has failed")))
+                    .forEach(brokerProblems::add);
         }
         outages.stream()
                 .map(Outage::gap)
